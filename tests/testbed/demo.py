@@ -62,8 +62,10 @@ Try next:
     docker kill {killed}; sleep 40
     {pgha} status
 
-  Start the host again. It returns as a replica. Then move the primary back:
-    docker start {killed}
+  Start the host again. Within 30 seconds, it returns as a replica:
+    docker start {killed}; sleep 30
+
+  Move the primary back to it:
     {pgha} switchover {primary}
 
   Open a session on the primary, wherever it is:

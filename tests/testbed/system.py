@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from urllib.request import urlopen
 
-from tests.testbed.engine import TestbedError
+from tests.testbed.engine import TestbedError, say
 from tests.testbed.hosts import STATE
 
 DEFAULT_BASE = "debian13"
@@ -73,6 +73,7 @@ def choose(base: str) -> System:
                 return System(base, "pgdg", 18, DEBIAN_MIRROR)
             if pgdg_responds():
                 return System(base, "pgdg", 18)
+            say("PGDG's repository does not respond, so the hosts get Debian's own PostgreSQL")
             return System(base, "distribution", 17)
         case "debian13-pg17":
             return System(base, "distribution", 17)
