@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Start, list and remove the containers that serve as test hosts.
 
-Environment variables select them: PGHA_TESTBED (pgha, pgha-test, pgha-bench or pgha-copy; pgha by
+Environment variables select them: PGHA_TESTBED (one of the names in tests/testbed/hosts.py; pgha by
 default), PGHA_NODES (number of database hosts, 1 to 15; 3 by default) and PGHA_BASE (what the hosts
 run: debian13, debian13-pg17, forky, forky-pg19, el8, el9 or an image; debian13 by default).
 """

@@ -10,6 +10,8 @@ SUBNETS = {
     "pgha-test": "172.30.19",
     "pgha-bench": "172.30.20",
     "pgha-copy": "172.30.21",
+    # For other checkouts on the same machine.
+    **{f"pgha-{number}": f"172.30.{21 + number}" for number in range(1, 5)},
 }
 MAX_NODES = 15
 ETCD_MEMBERS = 3
