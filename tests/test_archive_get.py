@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -17,7 +18,10 @@ class Archive:
 
     def __init__(self, folder: Path) -> None:
         self.folder, self.log, self.status = folder, folder / "log", folder / "status"
-        text = files.render("pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder)
+        text = files.render(
+            "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder,
+            controldata=folder / "pg_controldata", notice_seconds=3,
+        )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"
         fake.write_text(f'#!/bin/sh\necho "$*" >>{self.log}\nexit $(cat {self.status})\n')
@@ -146,3 +150,30 @@ def test_pg_rewind_always_queries_the_repository(archive: Archive, status: int) 
     results = [archive.get(SEGMENT, f"/data/pgdata/pg_wal/{SEGMENT}") for _ in range(3)]
     assert results == [min(status, 1)] * 3
     assert archive.queries == [SEGMENT] * 3
+
+
+@pytest.mark.parametrize(
+    ("state", "age", "pauses"),
+    [
+        ("shut down", -3600, 15),  # the wait also ends if the clock was set back
+        ("shut down", 4, 0),
+        ("shut down in recovery", -3600, 0),
+        ("in archive recovery", -3600, 0),
+    ],
+)
+def test_only_a_primary_that_has_just_stopped_starts_later(
+    archive: Archive, state: str, age: int, pauses: int
+) -> None:
+    folder = archive.folder
+    for name, command in (
+        ("pg_controldata", f"echo 'Database cluster state:               {state}'"),
+        ("sleep", "echo >>pauses"),
+    ):
+        (folder / name).write_text(f"#!/bin/sh\n{command}\n")
+        (folder / name).chmod(0o755)
+    (folder / "global").mkdir()
+    for name in ("pauses", "global/pg_control"):
+        (folder / name).touch()
+    os.utime(folder / "global/pg_control", (time.time() - age,) * 2)
+    assert archive.get(HISTORY) == 1
+    assert (folder / "pauses").read_text().count("\n") == pauses

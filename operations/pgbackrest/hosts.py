@@ -1,5 +1,6 @@
 """pgBackRest on the database hosts, which archive WAL, and on the repository host."""
 
+import math
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -35,7 +36,12 @@ def configure_database_host(node: Node) -> Commands:
     """Configure WAL archiving, and the scripts that read WAL and replicas from the repository."""
     cluster = node.cluster
     archive_get = files.render(
-        "pgbackrest/pgha-archive-get.j2", stanza=cluster.stanza, socket_dir=SOCKET_DIR
+        "pgbackrest/pgha-archive-get.j2",
+        stanza=cluster.stanza,
+        socket_dir=SOCKET_DIR,
+        controldata=f"{node.platform.postgresql_bin}/pg_controldata",
+        # Until HAProxy's next check, a second for it, and one for a repeated connection.
+        notice_seconds=math.ceil(cluster.haproxy.check_ms / 1000) + 2,
     )
     create_replica = files.render(
         "pgbackrest/pgha-create-replica.j2",
