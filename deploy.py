@@ -18,7 +18,6 @@ from operations import (
     firewall,
     haproxy,
     keepalived,
-    logins,
     monitoring,
     packages,
     patroni,
@@ -32,6 +31,7 @@ from operations import (
     system,
     tls,
 )
+from operations.patroni import logins
 from operations.secrets import save_secrets
 
 node, steps = preflight.check()  # refuses an unsafe run, and prints what will change
