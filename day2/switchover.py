@@ -9,25 +9,9 @@ sessions of the pooled port for some seconds, so that their clients see no error
 the new primary.
 """
 
-from operations import haproxy, preflight, run, status, switchover
+from operations import preflight, run, status, switchover
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
-candidate = run.options().candidate
 
-if node.is_postgres:
-    switchover.prepare(node=node, candidate=candidate)
-run.barrier("pause the pools")
-if node.is_haproxy:
-    switchover.pause_pools()
-run.barrier("switch over")
-if node.is_postgres:
-    switchover.switch_over(node=node, secrets=secrets, candidate=candidate)
-run.barrier("resume the pools")
-if node.is_haproxy:
-    switchover.resume_pools()
-run.barrier("check the cluster")
-if node.is_postgres:
-    switchover.wait_healthy(node=node)
-if node.is_haproxy:
-    haproxy.check_writes(node=node, secrets=secrets)
+switchover.deploy(node, secrets, run.options().candidate)
 status.deploy(node)

@@ -16,7 +16,7 @@ from pyinfra.api import StringCommand
 
 from facts.files import FilesAndUnits
 from facts.postgresql import MissingLibraries
-from operations import Commands, operation, postgresql, run
+from operations import Commands, haproxy, operation, postgresql, run
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
 from operations.patroni.members import LOOK_HINT
@@ -61,6 +61,26 @@ class Request:
 
 
 _request = per_run(Request)
+
+
+def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
+    """Move the primary; without a candidate, to the replica with the least lag."""
+    if node.is_postgres:
+        prepare(node=node, candidate=candidate)
+    run.barrier("pause the pools")
+    if node.is_haproxy:
+        pause_pools()
+    run.barrier("switch over")
+    if node.is_postgres:
+        switch_over(node=node, secrets=secrets, candidate=candidate)
+    run.barrier("resume the pools")
+    if node.is_haproxy:
+        resume_pools()
+    run.barrier("check the cluster")
+    if node.is_postgres:
+        wait_healthy(node=node)
+    if node.is_haproxy:
+        haproxy.check_writes(node=node, secrets=secrets)
 
 
 @operation("Require a healthy cluster and write a checkpoint")

@@ -40,6 +40,9 @@ REPLAYING = "in archive recovery"
 NEAR_BYTES = 4 * wal.SEGMENT_BYTES
 # A run fails if a member is neither busy nor healthy for this long.
 HEALTHY_SECONDS = 600.0
+# The shutdown checkpoint of a busy PostgreSQL takes long. The packaged unit stops waiting for it
+# after 30 seconds.
+CHECKPOINT_SECONDS = 3600
 LOOK_HINT = "Look at `patronictl list` and `journalctl -u patroni` there."
 # Patroni connects to each address below `hosts`, and would reject the file while one etcd member is
 # down. So it gets a copy without them.
@@ -122,6 +125,16 @@ def wait_for_member(node: Node, what: str, ready: Callable[[], bool]) -> None:
         return f"it is {member.state}" if member else "Patroni does not answer"
 
     wait_until(what, ready, HEALTHY_SECONDS, LOOK_HINT, is_busy, look_at(UNIT, state))
+
+
+def stop_command(node: Node) -> StringCommand:
+    """Return a command that disables Patroni, and stops PostgreSQL even if Patroni does not."""
+    data = QuoteString(node.cluster.postgresql.data_dir)
+    pg_ctl = f"runuser -u postgres -- {node.platform.postgresql_bin}/pg_ctl"
+    return StringCommand(
+        f"systemctl disable --now {UNIT} && cd / && if {pg_ctl} status -D", data,
+        f">/dev/null; then {pg_ctl} stop -m fast -w -t {CHECKPOINT_SECONDS} -D", data, "; fi",
+    )  # fmt: skip
 
 
 def _work_done(node: Node) -> tuple[str, int]:

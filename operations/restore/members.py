@@ -12,6 +12,7 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.as_owner import AS_OWNER
 from operations import Commands, operation, run
 from operations.etcd import auth
+from operations.patroni.members import stop_command
 from operations.restore.plan import (
     REPLACED,
     RestorePlan,
@@ -25,9 +26,6 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 
 START = "systemctl enable --now patroni.service"
-# The shutdown checkpoint of a busy PostgreSQL takes long. The packaged unit stops waiting for it
-# after 30 seconds.
-CHECKPOINT_SECONDS = 3600
 # Patroni's keys that describe the old members and their timeline. Its dynamic configuration stays.
 # So does `initialize`, the system identifier: without it, a member without data would create a new,
 # empty cluster.
@@ -46,12 +44,7 @@ def stop(node: Node, plan: RestorePlan, role: Literal["replicas", "primary"]) ->
     if role == "replicas" and state.is_executing and _is_primary(node):
         host.noop("the primary is stopped last")
         return
-    data = QuoteString(node.cluster.postgresql.data_dir)
-    pg_ctl = f"runuser -u postgres -- {node.platform.postgresql_bin}/pg_ctl"
-    yield StringCommand(
-        f"systemctl disable --now patroni.service && cd / && if {pg_ctl} status -D", data,
-        f">/dev/null; then {pg_ctl} stop -m fast -w -t {CHECKPOINT_SECONDS} -D", data, "; fi",
-    )  # fmt: skip
+    yield stop_command(node)
 
 
 @operation("Remove the old cluster state from etcd")
