@@ -1,0 +1,37 @@
+"""A query in each database of the local PostgreSQL."""
+
+import json
+from typing import TypeVar
+
+from pyinfra.api import QuoteString, StringCommand
+from typing_extensions import override
+
+from facts import Fact
+
+T = TypeVar("T")
+UNREADABLE = "unreadable"
+
+
+class EachDatabase(Fact[list[T] | None]):
+    """The distinct JSON rows of a superuser's query, or None if a database does not answer."""
+
+    query: str
+
+    @override
+    def command(self, psql: str, port: int) -> StringCommand:
+        return StringCommand(
+            "cd / && sql() { printf '%s\\n' \"$1\" | runuser -u postgres --", QuoteString(psql),
+            "-XAtq -v ON_ERROR_STOP=1 -p", QuoteString(str(port)), "2>/dev/null; };"
+            " names=$(sql 'SELECT datname FROM pg_database WHERE datallowconn') &&"
+            """ printf '%s\\n' "$names" | while IFS= read -r name; do"""
+            # The owner of a database must not replace PostgreSQL's own functions (search_path).
+            """ PGDATABASE=$name PGOPTIONS='-c search_path=pg_catalog' sql""",
+            QuoteString(" ".join(self.query.split())),
+            "|| echo", UNREADABLE, "; done | sort -u && echo end || echo", UNREADABLE,
+        )  # fmt: skip
+
+    @override
+    def process(self, output: list[str]) -> list[T] | None:
+        if output[-1] != "end" or UNREADABLE in output:
+            return None
+        return [json.loads(line) for line in output[:-1]]
