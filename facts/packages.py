@@ -30,7 +30,8 @@ class InstalledPackages(Fact[dict[str, str]]):
     @override
     def process(self, output: list[str]) -> dict[str, str]:
         fields = [line.split() for line in output]
-        return {line[1]: line[2] for line in fields if len(line) == 3 and line[0] == "ii"}
+        # "hi" is a package that is installed and held.
+        return {line[1]: line[2] for line in fields if len(line) == 3 and line[0] in ("ii", "hi")}
 
 
 class AvailablePackages(Fact[dict[str, str]]):
