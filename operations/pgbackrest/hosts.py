@@ -147,7 +147,9 @@ def create_stanza(node: Node) -> Commands:
         # Retry: the primary's archive-push fails until this is done, but may briefly hold the lock.
         command = "stanza-upgrade" if is_upgraded else "stanza-create"
         yield retry(pgbackrest_command(cluster, command), tries=60)
-    yield pgbackrest_command(cluster, "check")
+    # Unlike a backup, this fails if any database host is down.
+    if all(member.name in run.active_hosts() for member in cluster.postgres_members):
+        yield pgbackrest_command(cluster, "check")
     for repository in missing:
         say(f"taking the first full backup to repository {repository.name}")
         try:
