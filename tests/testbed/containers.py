@@ -31,6 +31,8 @@ _RUN_FLAGS = (
     *("--security-opt", "label=disable"),
     *("--cgroupns", "private", "--tmpfs", "/run", "--tmpfs", "/run/lock"),
     *("--stop-signal", "SIGRTMIN+3", "--shm-size", "256m"),
+    # A reboot ends the container's first process with a signal, and Docker starts it again.
+    *("--cap-add", "SYS_BOOT", "--restart", "on-failure"),
 )
 
 # Prints systemd's state. Once it has started, also authorizes the key and prints the host keys.
