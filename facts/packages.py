@@ -7,6 +7,8 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
+from pgha.upgrades import Update
+from pgha.versions import numbers
 
 Family = Literal["debian", "el"]
 
@@ -53,6 +55,54 @@ class AvailablePackages(Fact[dict[str, str]]):
     def process(self, output: list[str]) -> dict[str, str]:
         pairs = (line.split(": ") for line in output if ": " in line)
         return {name: version for name, version in pairs if version != "(none)"}
+
+
+class PackageUpdates(Fact[list[Update] | None]):
+    """Return the installed packages that have a newer version, or None if that is unknown.
+
+    + refresh: the command that downloads the package lists first
+    """
+
+    @override
+    def command(self, family: Family, refresh: str = "true") -> StringCommand:
+        if family == "debian":
+            # "libpq5/stable,stable-security 17.7-0+deb13u1 amd64 [upgradable from: 17.6-0+deb13u1]"
+            listing = (
+                "apt list --upgradable 2>/dev/null | sed -En"
+                r" 's|^([^/]+)/(\S+) (\S+) .*from: (.*)]$|\1 \4 \3 \2|p';"
+                # An installation that was interrupted has to be completed.
+                " dpkg-query -W -f '${db:Status-Abbrev} ${Package} ${Version} ${Version} -\\n'"
+                " | sed -n 's/^.[UFWt]. //p'"
+            )
+        else:
+            query = "dnf -q -C --disableplugin=versionlock repoquery --upgrades --latest-limit=1"
+            listing = (
+                f"security=$({query} --security --qf '%{{name}}\\n');"
+                f" {query} --qf '%{{name}} %{{version}}-%{{release}}\\n' | grep . | sort -u"
+                " | while read -r name new; do"
+                " old=$(rpm -q --qf '%{VERSION}-%{RELEASE}\\n' $name | tail -n 1);"
+                ' kind=$(echo "$security" | grep -qxF $name && echo -security || echo -);'
+                " echo $name $old $new $kind; done"
+            )
+        return StringCommand(
+            f"export LC_ALL=C; if ({refresh}) >/dev/null; then {listing}; echo end; fi"
+        )
+
+    @override
+    def process(self, output: list[str]) -> list[Update] | None:
+        if output[-1] != "end":
+            return None
+        rows = map(str.split, output[:-1])
+        # PGDG does not mark security updates, but most minor releases of PostgreSQL are.
+        return [
+            Update(name, old, new, "-security" in origin or _is_pgdg_server(name, old, new))
+            for name, old, new, origin in rows
+        ]
+
+
+def _is_pgdg_server(name: str, old: str, new: str) -> bool:
+    is_server = re.fullmatch(r"postgresql-\d+|postgresql\d+-server", name)
+    return bool(is_server) and "pgdg" in new.lower() and numbers(old) != numbers(new)
 
 
 class AptSources(Fact[list[str]]):

@@ -18,16 +18,19 @@ SEGMENT = re.compile(r"[0-9A-F]{24}")
 
 
 class Restorable(TypedDict):
-    """The complete backups of the present database in one repository.
+    """The complete backups of one database in one repository.
 
     - stanza: whether the repository has the stanza, and so accepts WAL and backups
     - system: the database system identifier, or "" if the repository does not know one
+    - database, version: its number, which each major upgrade increases, and PostgreSQL's version
     - now: the time on the host, in seconds since the epoch
     """
 
     stanza: bool
     system: str
     systems: list[str]
+    database: int
+    version: int
     backups: list[Backup]
     now: float
 
@@ -37,10 +40,16 @@ class RestorableBackups(PgbackrestFact[Restorable | None]):
 
     + repository: the number that pgBackRest's options have for it
     + config: a configuration file instead of pgBackRest's default one
+    + database: the number of an earlier database; 0 for the present one
     """
 
+    database = 0
+
     @override
-    def command(self, stanza: str, repository: int = 1, config: str = "") -> StringCommand:
+    def command(
+        self, stanza: str, repository: int = 1, config: str = "", database: int = 0
+    ) -> StringCommand:
+        self.database = database
         return StringCommand(
             f"{_backrest(stanza, repository, config)} date +%s;"
             " backrest --output=json info || echo null"
@@ -56,11 +65,14 @@ class RestorableBackups(PgbackrestFact[Restorable | None]):
         if code not in (OK, NO_BACKUP, *NO_STANZA):
             return None
         systems = {db["id"]: str(db.get("system-id", "")) for db in stanza.get("db", [])}
-        newest = max(systems, default=0)
+        versions = {db["id"]: int(db.get("version", 0)) for db in stanza.get("db", [])}
+        database = self.database or max(systems, default=0)
         return Restorable(
             stanza=code in (OK, NO_BACKUP),
-            system=systems.get(newest, ""),
+            system=systems.get(database, ""),
             systems=[*systems.values()],
+            database=database,
+            version=versions.get(database, 0),
             backups=[
                 Backup(
                     label=backup["label"],
@@ -71,7 +83,7 @@ class RestorableBackups(PgbackrestFact[Restorable | None]):
                     stop_lsn=parse_lsn(backup["lsn"]["stop"]),
                 )
                 for backup in stanza.get("backup", [])
-                if backup["database"]["id"] == newest and not backup.get("error")
+                if backup["database"]["id"] == database and not backup.get("error")
             ],
             now=float(output[0]),
         )
@@ -109,12 +121,14 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
     """Return the WAL archive of the present database, or None if it cannot be read.
 
     + histories: also read the history files, each with a call of pgBackRest
+    + database: the number of an earlier database, whose archive is read instead
     """
 
     @override
     def command(
-        self, stanza: str, histories: bool = True, repository: int = 1, config: str = ""
-    ) -> StringCommand:
+        self, stanza: str, histories: bool = True, repository: int = 1, config: str = "",
+        database: int = 0,
+    ) -> StringCommand:  # fmt: skip
         archive = shlex.quote(f"archive/{stanza}")
         read = (
             " for name in $(echo \"$names\" | grep -E '^[0-9A-F]{8}[.]history$'); do"
@@ -124,7 +138,8 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         # last one is in use.
         return StringCommand(
             f"{_backrest(stanza, repository, config)} if ids=$(backrest repo-ls {archive}) &&"
-            " id=$(echo \"$ids\" | grep -E '^[0-9]+-[0-9]+$' | sort -t- -k2n | tail -n1) &&"
+            f" id=$(echo \"$ids\" | grep -E '^[0-9]+-{database or '[0-9]+'}$'"
+            " | sort -t- -k2n | tail -n1) &&"
             f' names=$(backrest repo-ls --recurse {archive}/"$id"); then echo "$names"'
             " | sed -nE 's|^.*/([0-9A-F]{24})-[0-9a-f]{40}.*$|\\1|p' | sort -u;"
             f"{read if histories else ''} echo end; else echo unknown; fi"

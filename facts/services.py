@@ -66,6 +66,24 @@ class LastRun(Fact[UnitRun | None]):
         )
 
 
+REBOOT_REQUIRED = "/run/reboot-required"
+# After a reload, HAProxy's old workers only finish their sessions. Python keeps no file of Patroni
+# open, and the kernel none of its own, so for them the time of the installation counts.
+_OUTDATED = f"""
+main() {{ systemctl show -p MainPID --value "$1"; }}
+newer() {{ age=$(ps -o etimes= -p "$1") && shift && find "$@" -newerct "$age sec ago"; }}
+cd /proc && {{
+for maps in $(grep -ls ' /usr/.* (deleted)$' [0-9]*/maps); do
+  unit=$(sed -n 's|.*/\\([^/]*\\)[.]service.*|\\1|p' ${{maps%maps}}cgroup | head -n 1)
+  [ "$unit" != haproxy ] || [ "${{maps%/maps}}" = "$(main haproxy)" ] || continue
+  echo "$unit $(sed -n 's|.* \\(/usr/.*\\) (deleted)$|\\1|p' $maps | head -n 1)"
+done
+newer "$(main patroni)" /usr/bin/patroni | sed 's/^/patroni /'
+{{ ls {REBOOT_REQUIRED}; newer 1 /boot/vmlinuz-*; }} | sed 's/^/reboot /'
+}} 2>/dev/null | sort -u -k 1,1; echo end
+""".strip()
+
+
 class OutdatedServices(Fact[dict[str, str] | None]):
     """Return the services that use a file which an update has replaced, and one such file.
 
@@ -74,14 +92,24 @@ class OutdatedServices(Fact[dict[str, str] | None]):
 
     @override
     def command(self) -> StringCommand:
-        return StringCommand(
-            "cd /proc && for maps in $(grep -ls ' /usr/.* (deleted)$' [0-9]*/maps); do"
-            " unit=$(sed -n 's|.*/\\([^/]*\\)[.]service.*|\\1|p' ${maps%maps}cgroup | head -n 1);"
-            " file=$(sed -n 's|.* \\(/usr/.*\\) (deleted)$|\\1|p' $maps | head -n 1);"
-            ' echo "$unit $file"; done 2>/dev/null | sort -u -k 1,1;'
-            " ls /run/reboot-required 2>/dev/null | sed 's/^/reboot /'; echo end"
-        )
+        return StringCommand(_OUTDATED)
 
     @override
     def process(self, output: list[str]) -> dict[str, str]:
         return dict(line.split(" ", 1) for line in output[:-1] if not line.startswith(" "))
+
+
+class StartingUnits(Fact[list[str]]):
+    """Return the units of one-time work, such as backups, that match a pattern and are running."""
+
+    default = list
+
+    @override
+    def command(self, pattern: str) -> StringCommand:
+        return StringCommand(
+            "systemctl list-units --plain --no-legend --state=activating", QuoteString(pattern)
+        )
+
+    @override
+    def process(self, output: list[str]) -> list[str]:
+        return [line.split()[0] for line in output]

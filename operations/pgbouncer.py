@@ -119,18 +119,23 @@ def configure(node: Node) -> Commands:
     yield from commands
 
 
+def console(node: Node) -> str:
+    """Return the command that connects psql to PgBouncer's console."""
+    port = node.cluster.pgbouncer.port
+    return f"runuser -u {USER} -- {node.platform.psql} -XAtq -h {SOCKET_DIR} -p {port}"
+
+
 def _reload(node: Node, tracked: str) -> str:
     """Return the command that reloads PgBouncer, or restarts it if that is necessary.
 
     A reload applies every setting except for the port and track_extra_parameters.
     """
-    port = node.cluster.pgbouncer.port
-    console = f"runuser -u {USER} -- {node.platform.psql} -XAtq -h {SOCKET_DIR} -p {port}"
+    psql = console(node)
     is_applied = (
-        f"{console} -c 'SHOW CONFIG' 2>/dev/null | grep -qF 'track_extra_parameters|{tracked}'"
+        f"{psql} -c 'SHOW CONFIG' 2>/dev/null | grep -qF 'track_extra_parameters|{tracked}'"
     )
     # PostgreSQL checks logins only when connections open. RECONNECT replaces those that are open.
     return (
         f"systemctl reload {UNIT}"
-        f" && if {is_applied}; then {console} -c RECONNECT; else systemctl restart {UNIT}; fi"
+        f" && if {is_applied}; then {psql} -c RECONNECT; else systemctl restart {UNIT}; fi"
     )

@@ -43,6 +43,14 @@ def print_status(node: Node, after_deploy: bool = False) -> None:
     host.noop("the status follows at the end")
 
 
+@operation("Print what to do next")
+def print_note(text: str) -> None:
+    """Print a text at the end of this run, unless an earlier operation fails."""
+    if state.is_executing and run.first_of(inventory):
+        run.report(f"\n{text}")
+    host.noop("this only prints a text")
+
+
 def _lines(cluster: Cluster) -> list[str]:
     return [
         "",

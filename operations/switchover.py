@@ -126,7 +126,7 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
     if not _is_first(cluster):
         host.noop("done by another host")
         return
-    if unpaused := _unpaused_proxies(cluster):
+    if unpaused := unpaused_proxies(cluster):
         host.noop(f"not switching over: the pools on {', '.join(unpaused)} are not paused")
         return
     try:
@@ -230,7 +230,7 @@ def _plan(node: Node, candidate: str | None) -> tuple[PatroniMember, PatroniMemb
     return old, new
 
 
-def _unpaused_proxies(cluster: Cluster) -> list[str]:
+def unpaused_proxies(cluster: Cluster) -> list[str]:
     """Return the HAProxy hosts of this run whose pools are not paused, or may not be."""
     active = run.active_hosts()
     units = {

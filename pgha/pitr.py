@@ -155,6 +155,13 @@ def find_path(
     return RecoveryPath(earlier if target.kind in ("xid", "name") else earlier[:1], timeline)
 
 
+def could_reach(target: Target, backups: Sequence[Backup]) -> bool:
+    """Return whether a target can belong to these backups; only times and labels show that."""
+    if target.kind == "backup":
+        return any(backup.label == target.value for backup in backups)
+    return target.kind != "time" or any(_ends_before(backup, target) for backup in backups)
+
+
 def _ends_before(backup: Backup, target: Target) -> bool:
     if target.kind == "time":
         return backup.stop_time < target.timestamp

@@ -139,6 +139,11 @@ def listed(names: Sequence[str]) -> str:
     return f"{', '.join(others)} and {last}" if others else last
 
 
+def some(names: Sequence[str], most: int = 3) -> str:
+    """Return the first names, and how many more there are."""
+    return listed([*names[:most], f"{len(names) - most} more"] if names[most:] else names)
+
+
 def _changes(name: str, old: Any, new: Any) -> list[str]:
     """Return a line for the change of a setting; for a list such as access rules, one per item."""
     if not (isinstance(old, list) and any(isinstance(item, Mapping) for item in (*old, *new))):

@@ -23,9 +23,10 @@ from pgha.tls import DIRECTORY
 
 FILE = f"{DIRECTORY}/applied.json"
 MOVE_HINT = 'see "Change a name, a port or a directory" in docs/maintenance.md'
-HINTS = {
-    "postgresql_version": "A deploy cannot upgrade to another major version.",
-}
+VERSION_HINT = (
+    "Set postgresql_version = {}. Only day2/upgrade_major.py changes the major version, see"
+    " docs/upgrades.md."
+)
 
 
 @dataclass(frozen=True)
@@ -111,9 +112,10 @@ def check(applied: Record, wanted: Record) -> None:
     for name in fixed_settings():
         old, new = applied.settings.get(name), wanted.settings[name]
         if old not in (None, new):
+            hint = f"Set it back. To change it, {MOVE_HINT}."
             raise ClusterError(
                 f"{name} is {new}, but the running cluster uses {old} ({host})",
-                f"Set it back. {HINTS.get(name, f'To change it, {MOVE_HINT}.')}",
+                VERSION_HINT.format(old) if name == "postgresql_version" else hint,
             )
 
 

@@ -37,6 +37,10 @@ A case names only what matters in its situation; the functions below add the res
     ArchiveListing: {newest: 3}, the newest timeline in the archive
     RestorableBackups: [20260301-010000F on 3], label and timeline
 
+    MajorProgress:  {state: started, version: 18}, the fields of Progress for MAJOR_PLAN;
+                    `plan: null` without an upgrade
+    UpgradeReport:  passed or failed
+
     AvailablePackages: {but: {patroni: "3.0", etcd-server: null}}, the versions that differ from
                     the newest ones; null for a package that no repository has
 
@@ -59,8 +63,10 @@ from operations.patroni.members import REPLAYING
 from operations.restore.plan import RestorePlan
 from operations.restore.tables import TableRestore
 from operations.util.files import Directory, File
+from pgha import major_report
 from pgha.cluster import Cluster
 from pgha.logs import Cause
+from pgha.major import MajorPlan, Progress
 from pgha.patroni_config import APPLIED, dynamic_configuration
 from pgha.pitr import Archive, Backup
 from pgha.requirements import HostMemory
@@ -306,12 +312,31 @@ def archive_listing(short: Mapping[str, int], _: Query) -> Archive:
 def restorable_backups(short: Sequence[str], _: Query) -> Restorable:
     pairs = [line.split(" on ") for line in short]
     backups = [Backup(label, 1, 1, int(timeline), 0, 1) for label, timeline in pairs]
-    return Restorable(stanza=True, system="7", systems=["7"], backups=backups, now=1.0)
+    return Restorable(
+        stanza=True, system="7", systems=["7"], database=1, version=18, backups=backups, now=1.0
+    )
 
 
 def available_packages(short: Mapping[str, Any], query: Query) -> dict[str, str]:
     versions = dict.fromkeys(query.arguments["names"], "99") | short.get("but", {})
     return {name: version for name, version in versions.items() if version}
+
+
+MAJOR_PLAN = MajorPlan(18, 19, "node1", "node3", "7", "2026-03-01 12:00:00 UTC")
+REPORT = [
+    'release ["18.6", 100]', 'release ["19.1", 200]', "link 4000", "analyze 500",
+    'finished ["20260301-010000F", 1772366400]',
+]  # fmt: skip
+
+
+def major_progress(short: Mapping[str, Any], _: Query) -> Progress:
+    return Progress(**{"plan": MAJOR_PLAN, "version": 18, **short})
+
+
+def upgrade_report(short: str, _: Query) -> major_report.Report:
+    return major_report.parse(
+        [*REPORT, *['removed "old_snapshot_threshold"'] * (short == "failed")]
+    )
 
 
 EXPAND: dict[str, Callable[[Any, Query], Any]] = {
@@ -334,4 +359,6 @@ EXPAND: dict[str, Callable[[Any, Query], Any]] = {
     "ArchiveListing": archive_listing,
     "RestorableBackups": restorable_backups,
     "AvailablePackages": available_packages,
+    "MajorProgress": major_progress,
+    "UpgradeReport": upgrade_report,
 }

@@ -8,7 +8,8 @@ A case is a YAML file under tests/operations/. All keys are optional; defaults a
     arguments:   arguments of the operation. Some have defaults: node, secrets, replaced, and plan
                  and request, which change fact_values.PLAN and TABLE_RESTORE. Secrets are named by
                  their stage in clusters.STAGES, hosts by their name. cores (4), ssh_port (22),
-                 has_ordinary_postgres and in_container (false) change the node.
+                 has_ordinary_postgres and in_container (false) change the node. In upgrades, plan
+                 is fact_values.MAJOR_PLAN, and step has the fields of a Step on this host.
     options:     what the run is given with `--data`, such as {restarts: later} ({})
     refused:     the error of a switchover that was refused earlier in the run
     untried:     the hosts whose logins or ports have to be tried ([])
@@ -54,6 +55,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.logs import Cause
 from pgha.platforms import Platform
+from pgha.upgrades import Step
 from tests import fact_values
 from tests.clusters import DEFAULTS, SECRETS, STAGES, cluster_with
 
@@ -222,9 +224,13 @@ def _arguments(
     values: dict[str, Any] = {"secrets": SECRETS, "replaced": [], **given}
     values["plan"] = replace(fact_values.PLAN, **given.get("plan", {}))
     values["request"] = replace(fact_values.TABLE_RESTORE, **given.get("request", {}))
+    is_upgrade = operation.__module__.startswith("operations.upgrade")
+    if is_upgrade:
+        values["plan"] = fact_values.MAJOR_PLAN
+        values["step"] = Step(case.get("host", "node1"), **given.get("step", {}))
     for name in {"secrets", "old", "new"} & given.keys():
         values[name] = STAGES[given[name]]
-    if "member" in given:
+    if "member" in given and not is_upgrade:
         values["member"] = cluster.host(given["member"])
     if "peers" in given:
         values["peers"] = [cluster.host(name) for name in given["peers"]]

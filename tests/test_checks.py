@@ -23,8 +23,8 @@ from operations.checks.result import CheckResult, Findings
 from pgha.cluster import Cluster
 from pgha.logs import Cause
 from pgha.safety import EtcdMember, PatroniMember
-from pgha.versions import Program
-from tests import harness
+from pgha.upgrades import Update
+from tests import fact_values, harness
 from tests.clusters import OFFSITE, cluster_with
 
 SEGMENT = "00000003000000000000001A"
@@ -160,40 +160,59 @@ def test_a_full_etcd_is_not_reported_as_one_without_a_quorum(cluster: Cluster) -
 
 # --- versions ---------------------------------------------------------------------------------
 
-OLD_ETCD, OLD_PGBOUNCER = {Program.ETCD: "3.5.16-4"}, {Program.PGBOUNCER: "1.24.1-1+deb13u2"}
-NEW_ETCD, NEW_PGBOUNCER = {Program.ETCD: "3.6.14-1"}, {Program.PGBOUNCER: "1.26.1-1"}
+FIX = Update("pgbouncer", "1.24.1-1", "1.24.1-1+deb13u3", is_security=True)
 
 
-def test_versions_without_a_known_vulnerability(cluster: Cluster) -> None:
-    found = hosts.versions(cluster, {"node1": NEW_ETCD, "haproxy": NEW_PGBOUNCER})
-    assert found == CheckResult("ok", "etcd 3.6.14-1, PgBouncer 1.26.1-1")
+def test_a_pending_security_update_is_a_warning(cluster: Cluster) -> None:
+    found = {name: hosts.Versions("", [FIX]) for name in ("haproxy", "haproxy2")}
+    expect(
+        hosts.versions(cluster, found), "warning", "pgbouncer 1.24.1-1+deb13u3 on haproxy, haproxy2"
+    )
 
 
-def test_a_vulnerability_that_clients_can_use_is_a_warning(cluster: Cluster) -> None:
-    found = hosts.versions(cluster, {"node1": NEW_ETCD, "haproxy": OLD_PGBOUNCER})
-    expect(found, "warning", "PgBouncer 1.24.1-1+deb13u2 on haproxy: clients can", "CVE-2026-19888")
-    assert found is not None
-    assert "etcd" not in found.evidence
+def test_unreadable_package_lists_are_a_warning(cluster: Cluster) -> None:
+    expect(hosts.versions(cluster, {"node1": hosts.Versions("", None)}), "warning", "of node1")
 
 
 def test_a_vulnerability_behind_the_firewall_is_no_warning(cluster: Cluster) -> None:
-    found = hosts.versions(cluster, {"node1": OLD_ETCD, "node2": OLD_ETCD, "node3": NEW_ETCD})
-    expect(found, "ok", "etcd 3.5.16-4 (the firewall keeps clients away from CVE-2026-33343", "3.6")
+    old, new = hosts.Versions("3.5.16-4", []), hosts.Versions("3.6.14-1", [])
+    found = hosts.versions(cluster, {"node1": old, "node2": old, "node3": new})
+    expect(found, "ok", "etcd 3.5.16-4 (the firewall keeps clients away from CVE-2026-33343")
+    assert hosts.versions(cluster, {"node3": new}) == CheckResult(
+        "ok", "no security update is pending"
+    )
 
 
-def test_every_host_reports_the_versions_of_these_programs(cluster: Cluster) -> None:
+def test_hosts_report_only_security_updates_of_the_clusters_packages(cluster: Cluster) -> None:
     check = next(check for check in checks.CHECKS if check.name == "versions")
-    installed = {"node1": {"etcd-server": "3.5.16-4", "patroni": "4.1.5"}, "pgbackrest": {}}
+    updates = [FIX, FIX._replace(package="openssl"), Update("haproxy", "3.0.11", "3.0.12")]
     findings = Findings(dict)
-    for host, packages in installed.items():
-        facts = {"InstalledPackages": packages}
-        arguments = {"checks": [check], "findings": findings}
-        harness.run(checks.run_checks, {"host": host, "facts": facts, "arguments": arguments})
-    assert findings["versions"] == {"node1": OLD_ETCD}
+    case = {"host": "haproxy", "facts": {"PackageUpdates": updates}}
+    harness.run(checks.run_checks, {**case, "arguments": {"checks": [check], "findings": findings}})
+    assert findings["versions"] == {"haproxy": hosts.Versions("", [FIX])}
     assert hosts.versions(cluster, {}) is None
 
 
+def test_collations_matter_only_while_members_run_different_releases(cluster: Cluster) -> None:
+    def collations(releases: str, *indexes: str) -> CheckResult | None:
+        return postgresql.collations(cluster, {name: (name, indexes) for name in releases.split()})
+
+    expect(collations("trixie forky"), "ok", "no index depends")
+    expect(collations("trixie", "names in app"), "ok", "sorts names in app")
+    expect(collations("trixie forky", *"abcde"), "failed", "forky and trixie", "a, b, c and 2 more")
+
+
 # --- Patroni ----------------------------------------------------------------------------------
+
+
+def test_the_way_back_from_a_major_upgrade_is_a_warning(cluster: Cluster) -> None:
+    running = view(member("node1"), member("node2"))
+    views = {url: None if name == "node3" else running for name, url in cluster.rest_urls.items()}
+    expect(patroni_check.evaluate(cluster, views), "failed", "node3")
+    plan = fact_values.MAJOR_PLAN
+    expect(patroni_check.evaluate(cluster, views, plan), "warning", "node3 is stopped, and keeps")
+    views[cluster.rest_urls["node2"]] = None
+    expect(patroni_check.evaluate(cluster, views, plan), "failed", "node2")
 
 
 def member(name: str, **changes: Any) -> PatroniMember:

@@ -319,9 +319,9 @@ UNFIT_HOSTS = {
     "another_os": [
         "runs Debian 12",
         "node2 runs Enterprise Linux 8",
-        "Install the same release on all hosts",
+        "Install the same family of systems",
     ],
-    "another_release": ["pgbackrest runs Debian 13", "collations", "corrupt"],
+    "another_release": ["pgbackrest runs Debian 13", "collations", "same release"],
     "old_release": ["runs Ubuntu 22.04, which is not supported: its etcd is too old"],
     "old_patroni": ["patroni 3.3.0-1 on @fake/node2 is too old", "needs Patroni 4.0.7 or newer"],
     "no_sudo": ["@fake/pgbackrest: no sudo without a password", "NOPASSWD"],
@@ -375,7 +375,10 @@ REFUSED_CHANGES = {
     "no_login": ["postgres on @fake/node3 has the shell /usr/sbin/nologin", "usermod --shell"],
     "disk_not_mounted": ["/data/pgdata on @fake/node3 is missing", "Mount its disk", "new_data="],
     "large_backup": ["has only 9000 MiB free", "The newest backup needs 16384 MiB"],
-    "upgraded": ["@fake/node1 holds PostgreSQL 17, but postgresql_version is 18", "version back"],
+    "upgraded": [
+        "@fake/node1 holds PostgreSQL 17, but postgresql_version is 18",
+        "Set postgresql_version = 17",
+    ],
 }
 
 

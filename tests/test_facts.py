@@ -242,14 +242,21 @@ def test_restorable_backups_are_complete_and_of_the_current_database() -> None:
             "error": error,
         }  # fmt: skip
 
-    info = [{"status": {"code": 0}, "db": [{"id": 1, "system-id": 76}, {"id": 2, "system-id": 77}],
+    info = [{"status": {"code": 0},
+             "db": [{"id": 1, "system-id": 76, "version": "17"},
+                    {"id": 2, "system-id": 77, "version": "18"}],
              "backup": [backup("of the last major version", 1, False), backup("good", 2, False),
                         backup("with a broken page", 2, True)]}]  # fmt: skip
     restorable = RestorableBackups().process(["1700000000", json.dumps(info)])
     assert restorable == {
         "stanza": True, "system": "77", "systems": ["76", "77"], "now": 1700000000.0,
-        "backups": [Backup("good", 2, 30, 3, 0x4000028, 0x5000100)],
+        "database": 2, "version": 18, "backups": [Backup("good", 2, 30, 3, 0x4000028, 0x5000100)],
     }  # fmt: skip
+    fact = RestorableBackups()
+    fact.command("pgha", database=1)
+    earlier = fact.process(["1700000000", json.dumps(info)])
+    assert earlier
+    assert (earlier["version"], earlier["backups"][0].label) == (17, "of the last major version")
 
 
 def test_backups_of_an_unreadable_repository_are_unknown() -> None:

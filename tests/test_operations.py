@@ -57,4 +57,6 @@ WITHOUT_CASES = {
     "run.barrier",
     "secrets.create_file",
     "secrets.write_client_certificate",
+    "status.print_note",
+    "util.wait.wait_for_all",
 }

@@ -64,7 +64,8 @@ def test_settings_that_a_running_cluster_keeps_are_refused(name: str, applied: R
         record.check(applied, record.declared(cluster, cluster.host("node1"), SECRETS))
     error = in_form(caught.value)
     assert error.problem.startswith(f"{name} is {OTHER_VALUES[name]}, but the running cluster uses")
-    assert "Set it back" in error.hint
+    is_version = name == "postgresql_version"
+    assert ("Set postgresql_version = 18" if is_version else "Set it back") in error.hint
 
 
 def test_older_secrets_are_refused(applied: Record) -> None:

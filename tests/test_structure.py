@@ -12,7 +12,12 @@ from tests.clusters import ROOT
 # Each floor may import from itself and from the floors below it.
 FLOORS = ("pgha", "facts", "chaos", "operations", "scripts")
 # These know the components, which must not know them: their packages would import each other.
-ABOVE_COMPONENTS = ("operations.checks", "operations.restore", "operations.preflight")
+ABOVE_COMPONENTS = (
+    "operations.checks",
+    "operations.restore",
+    "operations.preflight",
+    "operations.upgrade",
+)
 MAX_LINES, MAX_FUNCTION_LINES = 300, 50
 
 FILES = [

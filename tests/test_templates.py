@@ -23,12 +23,15 @@ from operations import firewall, haproxy, keepalived, packages, pgbouncer, ssh_t
 from operations.etcd import auth as etcd_auth
 from operations.etcd import members as etcd
 from operations.monitoring import exporters, server
+from operations.packages import updates
 from operations.patroni import failover_slots
 from operations.patroni import members as patroni
 from operations.pgbackrest import clones, repositories, restore_test
 from operations.pgbackrest import hosts as pgbackrest
 from operations.restore import recover
 from operations.tls import certificates
+from operations.upgrade.major import members as major_members
+from operations.upgrade.major import trial
 from operations.util import files
 from pgha.access import pg_hba, pg_ident
 from pgha.patroni_config import dynamic_configuration
@@ -128,7 +131,7 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     }
     outcome = harness.run(keepalived.configure, with_virtual_ip)
     contents |= {("haproxy", path): text for path, text in outcome.files.items()}
-    contents |= _monitoring(platform)
+    contents |= _monitoring(platform) | _upgrades(platform)
     logical = {"cluster": {"postgresql_parameters": {"wal_level": "logical"}}, "facts": BARE}
     outcome = harness.run(failover_slots.configure, {**logical, "platform": platform})
     contents |= {("node1", path): text for path, text in outcome.files.items()}
@@ -154,6 +157,25 @@ def _monitoring(platform: str) -> dict[tuple[str, str], str]:
         outcome = harness.run(operation, {**case, "host": "pgbackrest"})
         contents |= {("pgbackrest", path): text for path, text in outcome.files.items()}
     return contents
+
+
+def _upgrades(platform: str) -> dict[tuple[str, str], str]:
+    """Return the files with which hosts upgrade themselves."""
+    members = {"node1": "leader", "node2": "streaming", "node3": "streaming"}
+    facts = BARE | {
+        "MajorProgress": {"plan": None}, "LastRun": "succeeded", "UpgradeReport": "passed",
+        "PatroniStatus": members, "CostlyStatements": [[1.0, "7", "app", "app", "SELECT 1"]],
+        "UpgradableServer": {"parameters": ["ssl"], "planner": ["work_mem = '4096'"]},
+    }  # fmt: skip
+    arguments = {"names": ["patroni"], "role": "replicas", "version": 19}
+    case = {"platform": platform, "facts": facts, "peers": {"node1": facts}, "arguments": arguments}
+    runs: list[tuple[Any, str]] = [(major_members.start, name) for name in members]
+    runs += [(updates.install, "node1"), (trial.upgrade_copy, "pgbackrest")]
+    return {
+        (host, path): text
+        for operation, host in runs
+        for path, text in harness.run(operation, {**case, "host": host}).files.items()
+    }
 
 
 def text_of(platform: str, host: str, path: str) -> str:
@@ -220,6 +242,8 @@ SECRETS_IN: dict[Any, set[str]] = {
     for path in PATRONI.values()
 } | {
     ETCDCTL: {"etcd_root"},
+    "/var/lib/pgha-upgrade/login": {"etcd_patroni"},
+    "/etc/pgha/upgrade.pgpass": {"rewind"},
     CA_FILE: {"ca_certificate"},  # public
     # Database hosts use the repositories through the repository host, without their secrets.
     ("pgbackrest", "/etc/pgbackrest.conf"): {

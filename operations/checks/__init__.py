@@ -46,6 +46,7 @@ CHECKS = (
     ),
     Check("slots", "postgres", "all", slots.collect, slots.evaluate, is_optional=True),
     Check("extensions", "postgres", "all", postgresql.collect_extensions, postgresql.extensions),
+    Check("collations", "postgres", "all", postgresql.collect_collations, postgresql.collations),
     Check("writes", "haproxy", "each", routing.collect_writes, routing.writes),
     Check(
         "pooled_writes", "haproxy", "each", routing.collect_pooled_writes, routing.writes,

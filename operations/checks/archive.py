@@ -7,7 +7,8 @@ from facts.archive import LIMIT, ArchiveBacklog, ArchivedSegment, WalQueue
 from facts.pgbackrest import PgbackrestInfo, Repository
 from facts.restorable import ArchiveListing
 from operations import run
-from operations.checks.result import CheckResult, result
+from operations.checks.patroni import way_back_on
+from operations.checks.result import NOTHING, CheckResult, result
 from operations.pgbackrest import repositories
 from operations.postgresql import switch_wal
 from operations.util.reading import read, read_if_up
@@ -94,9 +95,11 @@ def archiving(
     return result(evidence, problems, hint)
 
 
-def collect_backlog(node: Node, _: Secrets) -> ArchiveBacklog | None:
+def collect_backlog(node: Node, _: Secrets) -> object:
     """Return the WAL on this database host that is not archived yet."""
-    return read(WalQueue, **node.server)
+    backlog = read(WalQueue, **node.server)
+    is_down = backlog is not None and backlog["bytes"] is None
+    return NOTHING if is_down and way_back_on(node, node.name) else backlog
 
 
 def archive_backlog(

@@ -1,9 +1,11 @@
-"""The hosts themselves: free disk space, pending restarts, SELinux, and vulnerable versions."""
+"""The hosts themselves: free disk space, pending restarts, SELinux, and security updates."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from typing import NamedTuple
 
 from facts.host import FreeSpace
+from facts.packages import PackageUpdates
 from facts.selinux import SelinuxDenials
 from facts.services import OutdatedServices
 from operations import packages, selinux
@@ -14,12 +16,10 @@ from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE
+from pgha.upgrades import Update, own_packages
 from pgha.versions import Feature, Program
 
 WARNING, FAILURE = 15, 5  # percent; the alert DiskAlmostFull uses the same limit for a failure
-# The firewall lets only hosts of the cluster and monitoring connect, so clients cannot attack these
-# programs. An old version is then no reason for a warning.
-PROTECTED = (Program.ETCD,)
 
 
 def collect_disk_space(node: Node, _: Secrets) -> object:
@@ -72,7 +72,8 @@ def restarts(_: Cluster, services: Mapping[str, Mapping[str, str]]) -> CheckResu
     ]
     outdated += [f"{name} needs a reboot" for name, files in services.items() if "reboot" in files]
     if outdated:
-        hint = 'Restart one host at a time, as in "Upgrade packages" in docs/maintenance.md.'
+        needs_reboot = any("reboot" in files for files in services.values())
+        hint = f"Run day2/upgrade.py{' --data reboot=yes' * needs_reboot}: one host at a time."
         return CheckResult("warning", "; ".join(outdated), hint)
     return CheckResult("ok", f"no service on {len(services)} hosts uses replaced files")
 
@@ -99,36 +100,46 @@ def denials(_: Cluster, found: Mapping[str, Sequence[str] | None]) -> CheckResul
     return CheckResult("ok", f"no denials on {len(logged)} hosts")
 
 
-def collect_versions(node: Node, _: Secrets) -> object:
-    """Return this host's versions of the programs with known vulnerabilities."""
-    installed = packages.versions(node, node.name)
-    names = {f.program: f.program.package(node.platform) for f in Feature if f.cves}
-    found = {program: installed[name] for program, name in names.items() if name in installed}
-    return found or NOTHING
+class Versions(NamedTuple):
+    """A host's version of etcd, "" without it, and the security updates of the cluster's packages.
 
-
-def versions(_: Cluster, found: Mapping[str, Mapping[Program, str]]) -> CheckResult | None:
-    """Clients can use no known vulnerability: an entry of pgha/versions.py with a CVE.
-
-    + found: the version of each program, by host
+    + security: None if the package manager could not list them
     """
-    hosts = defaultdict[tuple[Program, str], list[str]](list)
-    for name, programs in found.items():
-        for installed in programs.items():
-            hosts[installed].append(name)
-    safe, vulnerable = list[str](), list[str]()
-    for (program, version), names in hosts.items():
-        flaws = [f for f in Feature if f.program is program and f.cves and not f.is_in(version)]
-        text = f"{program.title} {version}"
-        if not flaws:
-            safe.append(text)
-        elif program in PROTECTED:
-            cves = ", ".join(cve for flaw in flaws for cve in flaw.cves)
-            safe.append(f"{text} (the firewall keeps clients away from {cves})")
-        else:
-            limits = "; ".join(flaw.without for flaw in flaws)
-            vulnerable.append(f"{text} on {', '.join(names)}: {limits}")
-    if vulnerable:
-        hint = 'See "Upgrade packages" in docs/maintenance.md.'
-        return CheckResult("warning", "; ".join(vulnerable), hint)
-    return CheckResult("ok", ", ".join(safe)) if safe else None
+
+    etcd: str
+    security: Sequence[Update] | None
+
+
+def collect_versions(node: Node, _: Secrets) -> Versions:
+    """Read the package lists that this host has; it downloads them once a day."""
+    own = own_packages(node, packages.needed(node))
+    updates = read(PackageUpdates, family=node.platform.family)
+    security = updates and [u for u in updates if u.is_security and u.package in own]
+    return Versions(
+        packages.versions(node, node.name).get(Program.ETCD.package(node.platform), ""), security
+    )
+
+
+def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
+    """No package of the cluster has a pending security update."""
+    if not found:
+        return None
+    hosts = defaultdict[str, list[str]](list)
+    for name, each in found.items():
+        for update in each.security or ():
+            hosts[f"{update.package} {update.new}"].append(name)
+    if hosts:
+        pending = "; ".join(f"{update} on {', '.join(names)}" for update, names in hosts.items())
+        return CheckResult("warning", f"security updates: {pending}", "Run day2/upgrade.py.")
+    if unread := [name for name, each in found.items() if each.security is None]:
+        hint = "Run day2/upgrade.py --dry, which downloads the package lists."
+        return CheckResult("warning", f"could not list the updates of {', '.join(unread)}", hint)
+    notes = dict.fromkeys(_etcd_note(each.etcd) for each in found.values() if each.etcd)
+    return CheckResult("ok", "; ".join(["no security update is pending", *filter(None, notes)]))
+
+
+def _etcd_note(version: str) -> str:
+    """Name the flaws of an etcd that stable releases keep. Only hosts of the cluster reach it."""
+    flaws = [f for f in Feature if f.program is Program.ETCD and not f.is_in(version)]
+    cves = ", ".join(cve for flaw in flaws for cve in flaw.cves)
+    return cves and f"etcd {version} (the firewall keeps clients away from {cves})"

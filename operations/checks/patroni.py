@@ -1,12 +1,16 @@
 """Health of the Patroni cluster: one leader, and replicas that stream from it."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from facts.patroni import PatroniViews, View
+from facts.upgrades import MajorProgress
+from operations import run
 from operations.checks.etcd import leader_problems, membership_problems
 from operations.checks.result import CheckResult, result
-from operations.util.reading import read
+from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
+from pgha.major import MajorPlan
 from pgha.safety import PatroniMember, leader
 from pgha.secrets import Secrets
 from pgha.wal import format_size
@@ -22,8 +26,17 @@ def patience(cluster: Cluster) -> float:
     return 2 * cluster.patroni.loop_wait
 
 
-def collect(node: Node, _: Secrets) -> tuple[Views]:
-    return (read_views(node.cluster),)
+def collect(node: Node, _: Secrets) -> tuple[Views, MajorPlan | None]:
+    """Return the views, and the plan of a major upgrade whose way back is a stopped member."""
+    views, urls = read_views(node.cluster), node.cluster.rest_urls
+    down = [name for name in run.active_hosts() if name in urls and not views.get(urls[name])]
+    return views, next(filter(None, (way_back_on(node, name) for name in down)), None)
+
+
+def way_back_on(node: Node, name: str) -> MajorPlan | None:
+    """Return the plan of a major upgrade, if a member is stopped to keep its old version."""
+    progress = read_if_up(MajorProgress, name, data_dir=node.cluster.postgresql.data_dir)
+    return progress.plan if progress and progress.state == "finished" else None
 
 
 def read_views(cluster: Cluster) -> Views:
@@ -31,8 +44,22 @@ def read_views(cluster: Cluster) -> Views:
     return read(PatroniViews, fresh=True, urls=list(cluster.rest_urls.values())) or {}
 
 
-def evaluate(cluster: Cluster, views: Views) -> CheckResult:
+def evaluate(cluster: Cluster, views: Views, upgrade: MajorPlan | None = None) -> CheckResult:
     """There is one leader, and every other member streams from it on its timeline."""
+    if upgrade is None:
+        return _evaluate(cluster, views)
+    others = tuple(member for member in cluster.hosts if member.name != upgrade.keeper)
+    outcome = _evaluate(replace(cluster, hosts=others), views)
+    if outcome.status != "ok":
+        return outcome
+    return CheckResult(
+        "warning",
+        f"{upgrade.keeper} is stopped, and keeps PostgreSQL {upgrade.old}; {outcome.evidence}",
+        f"When your applications work with PostgreSQL {upgrade.new}, run day2/upgrade_keep.py.",
+    )
+
+
+def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     hint = "Look at `patronictl list` and `journalctl -u patroni` there."
     answers = {name: views.get(url) for name, url in cluster.rest_urls.items()}
     problems = [f"Patroni on {name} does not answer" for name in answers if answers[name] is None]

@@ -3,10 +3,12 @@
 from collections.abc import Mapping, Sequence
 
 from facts.postgresql import MissingLibraries, ParameterValues, Values
+from facts.upgrades import SystemCollations
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.patroni.tablespaces import directories, missing
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
+from pgha.plan import some
 from pgha.secrets import Secrets
 from pgha.settings.parameters import SAFE_VALUES, is_safe
 
@@ -56,6 +58,25 @@ def extensions(_: Cluster, members: Mapping[str, Sequence[str]]) -> CheckResult 
         "Install the same packages of extensions on every member: list them in"
         " postgresql_packages, and deploy.",
     )
+
+
+def collect_collations(node: Node, _: Secrets) -> object:
+    """Return this member's release, and what depends on it; NOTHING from a member that is down."""
+    relations = read(SystemCollations, **node.server)
+    return NOTHING if relations is None else (node.platform.system.name, relations)
+
+
+def collations(_: Cluster, members: Mapping[str, tuple[str, Sequence[str]]]) -> CheckResult | None:
+    """All members sort their indexes alike: by the same release, or by PostgreSQL's own code."""
+    if not members:
+        return None
+    releases = sorted({release for release, _ in members.values()})
+    relations = sorted({name for _, names in members.values() for name in names})
+    if not relations:
+        return CheckResult("ok", "no index depends on the operating system's release")
+    evidence = f"the C library or ICU sorts {some(relations)}"
+    mixed = [f"members run {' and '.join(releases)}, and {evidence}"] if releases[1:] else []
+    return result(evidence, mixed, 'See "Upgrade the operating system" in docs/upgrades.md.')
 
 
 def collect_tablespaces(node: Node, _: Secrets) -> object:

@@ -9,13 +9,14 @@ from pyinfra.api.exceptions import ConnectError
 
 from facts.packages import AvailablePackages, HeldPackages, InstalledPackages
 from facts.together import Request
-from operations import Commands, operation
+from operations import Commands, operation, record
 from operations.packages import apt, diversions, dnf
 from operations.util.reading import read
 from pgha import metrics
 from pgha.cluster import GROUPS, Node
 from pgha.errors import ClusterError
-from pgha.versions import Feature, Program, refuse_old
+from pgha.record import Record
+from pgha.versions import Feature, Program, numbers, refuse_old
 
 # An upgrade of these restarts a service of the cluster, or makes two hosts incompatible.
 CLUSTER_SOFTWARE = (
@@ -88,11 +89,14 @@ def install(node: Node, names: list[str]) -> Commands:
     fact, arguments = request(node)
     installed = read(fact, **arguments)
     missing = [name for name in names if name not in installed]
+    source = node.cluster.packages.source
+    old_source = record.applied.get(node.name, Record()).settings.get("packages_source", source)
+    tool = apt if node.platform.is_debian else dnf
+    if missing or old_source != source:  # an upgrade uses the repositories, too
+        yield from tool.add_repositories(node)
     if not missing:
         host.noop("already installed")
         return
-    tool = apt if node.platform.is_debian else dnf
-    yield from tool.add_repositories(node)
     if state.is_executing:
         _refuse_unavailable(node, missing)
     yield from tool.install(missing, OR_HINT)
@@ -147,10 +151,10 @@ def require_same_pgbackrest(node: Node) -> None:
         other = versions(node, repository).get(package)
     except ConnectError:  # the next deploy of that host compares them
         other = None
-    if version and other and version != other:
+    if version and other and numbers(version) != numbers(other):
         raise ClusterError(
             f"pgBackRest is {version} on {node.name} and {other} on {repository}",
-            "Install the same version on both hosts."
-            ' See "Upgrade packages" in docs/maintenance.md.',
+            "Install the same version on all hosts."
+            ' See "pgBackRest differs between hosts" in docs/upgrades.md.',
         )
     host.noop(f"pgBackRest is {version} here and {other or 'unknown'} on the repository host")

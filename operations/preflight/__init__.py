@@ -25,6 +25,7 @@ from operations.preflight import (
     lock,
     other_software,
     reads,
+    releases,
 )
 from operations.secrets import (
     SECRETS_LOST,
@@ -124,7 +125,8 @@ def check() -> tuple[Node, list[Secrets]]:
     See `secrets_to_deploy`: there are several only if the run replaces the CA.
     """
     checked, options = _node(), run.options()
-    _refuse_mixed_platforms(checked)
+    if options.phases != "certificates":
+        releases.refuse_mixed(checked)
     if options.rotates or options.renew:
         require_secrets("there is nothing to rotate")
     if secrets_are_new():
@@ -177,6 +179,7 @@ def _check_host(node: Node, secrets: Secrets) -> Node:
         requests.append(data.request(node))
     began = time.monotonic()
     applied, setup, others, current, *results = _read(node, requests, reads.of_a_deploy(node))
+    has_data = node.is_postgres and not data.is_upgrading(node, results[0])
     node = changes.add_hardware(node, applied)
     _refuse_old_system(node, applied)
     changes.refuse(node, secrets, applied)
@@ -186,7 +189,7 @@ def _check_host(node: Node, secrets: Secrets) -> Node:
         environment.refuse(node, setup)
         other_software.refuse(node, others)
     record.remember(node.name, applied)
-    if node.is_postgres:
+    if has_data:
         data.refuse(node, results[0], applied)
         databases.refuse_unsafe(node, secrets)
     files.remember(applied.read_names, current, began)
@@ -219,28 +222,6 @@ def _refuse_old_system(node: Node, applied: Record) -> None:
             "Use a release that docs/platforms.md lists, such as Debian 13.",
         )
     versions.refuse_old(node.name, node.platform, packages.versions(node, node.name))
-
-
-def _refuse_mixed_platforms(node: Node) -> None:
-    """Refuse a host with another operating system than the first other host that answers."""
-    for other in node.cluster.hosts:
-        if other.name == node.name:
-            continue
-        try:
-            info = read(HostIdentity, on=other.name, _sudo=False)
-            os_release = info["os_release"] if info else {}
-            platform = platforms.of(os_release, node.cluster.postgresql.version)
-        except (ConnectError, platforms.UnsupportedPlatform):
-            continue  # its own preflight reports that, if it takes part in the run
-        if platform != node.platform:
-            raise ClusterError(
-                f"{node.name} runs {node.platform.system.name}, but {other.name} runs"
-                f" {platform.system.name}",
-                "Install the same release on all hosts. Another C library sorts text"
-                " differently (collations), which corrupts the indexes of replicas and restored"
-                " clusters.",
-            )
-        return
 
 
 def _refuse_missing_members(node: Node) -> None:

@@ -8,6 +8,7 @@ from facts.patroni import PatroniConfig, PatroniStatus
 from facts.postgresql import RestartParameters
 from operations import run
 from operations.patroni.dynamic_config import without_altered
+from operations.preflight.releases import platform_of
 from operations.record import applied
 from operations.secrets import load_secrets, secrets_to_deploy
 from operations.util.errors import report_errors
@@ -34,7 +35,9 @@ def announce(node: Node) -> None:
     if not groups:
         lines = [f"No setting of cluster {node.cluster.general.name} has changed."]
     system = node.platform.system
-    lines.append(f"The hosts run {system.name}, which is {system.support}.")
+    systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
+    which = "Some" if len(systems) > 1 else "The"
+    lines += [f"{which} hosts run {each.name}, which is {each.support}." for each in systems]
     if node.cluster.monitors and not system.has_pgbouncer_exporter:
         lines.append("It has no exporter for PgBouncer, so there are no metrics of the pools.")
     # A preview ends with the plan. pyinfra's table above it lists every operation.

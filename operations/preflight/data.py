@@ -6,13 +6,15 @@ from facts.etcd import EtcdValue
 from facts.host import DataDirectory, DataDirectoryState
 from facts.pgbackrest import PgbackrestInfo
 from facts.together import Request
+from facts.upgrades import MajorProgress
 from operations import run
 from operations.patroni import parameters, tablespaces
 from operations.secrets import SECRETS_LOST, secrets_are_new
 from operations.util.reading import read, read_if_up
 from pgha.cluster import ETCDCTL, Cluster, Node
 from pgha.errors import ClusterError
-from pgha.record import Record
+from pgha.major import refuse_deploy
+from pgha.record import VERSION_HINT, Record
 
 
 def request(node: Node) -> Request:
@@ -52,6 +54,15 @@ def refuse(node: Node, data: DataDirectoryState, applied: Record) -> None:
             _refuse_empty_cluster(node)
 
 
+def is_upgrading(node: Node, data: DataDirectoryState) -> bool:
+    """Return whether a major upgrade is open here; only certificates may be renewed meanwhile."""
+    path = node.cluster.postgresql.data_dir
+    progress = read(MajorProgress, data_dir=path) if data["upgrading"] else None
+    if progress and run.options().phases != "certificates":
+        refuse_deploy(node.name, progress)
+    return bool(progress and progress.is_open)
+
+
 def _refuse_other_version(node: Node, data: DataDirectoryState) -> None:
     """Refuse a member with another major version, or one whose secrets file is missing here."""
     name, cluster = node.name, node.cluster
@@ -64,7 +75,7 @@ def _refuse_other_version(node: Node, data: DataDirectoryState) -> None:
         raise ClusterError(
             f"{cluster.postgresql.data_dir} on {name} holds PostgreSQL {data['version']}, but"
             f" postgresql_version is {cluster.postgresql.version}",
-            "A deploy cannot upgrade to another major version. Set postgresql_version back.",
+            VERSION_HINT.format(data["version"]),
         )
 
 

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 from facts.etcd import EtcdHealth
 from facts.patroni import PatroniConfig, PatroniStatus
-from facts.restorable import RestorableBackups
+from facts.restorable import Restorable, RestorableBackups
 from facts.restore import Progress
 from operations import run
 from operations.preflight.confirm import require_confirmation
@@ -143,7 +143,8 @@ def new_plan(
                 f"{cluster.postgresql.data_dir} on {name} {problem}", RESTORE_BY_HAND
             )
     recovery_target = parse_target(target)
-    backups, archive = read_repository(source)
+    backups, archive = read_repository(source, recovery_target)
+    _refuse_earlier_database(cluster, source, backups)
     _require_main_repository(cluster)
     path = find_path(recovery_target, backups["backups"], archive, backups["now"])
     path = skip_tablespaces(path, read_tablespaces(source, path))
@@ -179,6 +180,17 @@ def new_plan(
     if plan.is_other_database:
         rows.insert(0, ("replaces", "another database, which is running now"))
     return plan, [f"{plan.title(cluster)} to {recovery_target}", *table(rows)]
+
+
+def _refuse_earlier_database(cluster: Cluster, source: BackupSource, backups: Restorable) -> None:
+    """Refuse backups of another major version, and those of an archive that has been closed."""
+    version = backups["version"]
+    is_earlier = backups["database"] < len(backups["systems"]) and not source.config
+    if is_earlier or version not in (0, cluster.postgresql.version):
+        raise ClusterError(
+            f"the target belongs to another database, of PostgreSQL {version}",
+            'See "Restore a backup from before the upgrade" in docs/upgrades.md.',
+        )
 
 
 def _require_main_repository(cluster: Cluster) -> None:

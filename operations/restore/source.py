@@ -14,7 +14,7 @@ from operations.util.reading import read
 from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.pitr import Archive, RecoveryPath
+from pgha.pitr import Archive, RecoveryPath, could_reach
 from pgha.settings.repositories import MAIN
 from pgha.targets import Target
 
@@ -79,9 +79,20 @@ def clone_source(node: Node) -> BackupSource:
     return repository
 
 
-def read_repository(source: BackupSource) -> tuple[Restorable, Archive]:
-    """Return the backups and the WAL archive of a repository; raises ClusterError if unreadable."""
-    backups, archive = source.read(RestorableBackups), source.read(ArchiveListing)
+def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, Archive]:
+    """Return the backups and the WAL archive of a repository; raises ClusterError if unreadable.
+
+    For a target before a major upgrade, these are those of the database at that time.
+    """
+    backups = source.read(RestorableBackups)
+    earlier = 0
+    if backups and not could_reach(target, backups["backups"]):
+        for number in range(backups["database"] - 1, 0, -1):
+            older = source.read(RestorableBackups, database=number)
+            if older and could_reach(target, older["backups"]):
+                backups, earlier = older, number
+                break
+    archive = source.read(ArchiveListing, database=earlier)
     if backups is None or archive is None:
         raise ClusterError(
             f"pgBackRest on {source.host} could not read the repository",

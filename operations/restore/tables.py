@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from facts.postgresql import MissingDirectories
 from facts.services import LastRun
 from operations import Commands, operation, run
 from operations.pgbackrest.repositories import KEEP_RESERVE
@@ -18,6 +19,7 @@ from operations.util.reading import read
 from operations.util.screen import say
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.major import at_version
 from pgha.pitr import find_path
 from pgha.secrets import Secrets
 from pgha.settings.repositories import MAIN
@@ -45,6 +47,7 @@ class TableRestore:
     + schema: the new schema of the live database that the tables are loaded into
     + file: the dump on the repository host
     + notes: what the tables do not include
+    + earlier: for a target before a major upgrade, the version and the number of that database
     """
 
     target: str
@@ -57,6 +60,7 @@ class TableRestore:
     file: str
     load: bool
     notes: tuple[str, ...] = ()
+    earlier: tuple[int, int] | None = None
 
 
 @report_errors()
@@ -77,8 +81,9 @@ def request_of_run(cluster: Cluster) -> TableRestore:
     if load:
         _require_loadable(cluster, database, tables)
     target = parse_target(options.target)
-    backups, archive = read_repository(own_repository(cluster, MAIN))
+    backups, archive = read_repository(own_repository(cluster, MAIN), target)
     path = find_path(target, backups["backups"], archive, backups["now"])
+    number = backups["database"]
     timeline = "current" if target.kind == "backup" else "latest"
     settings = f"recovery_target_timeline = '{timeline}'\nrecovery_target_action = promote\n"
     now = stamp().lower().rstrip("z").replace("t", "_")
@@ -93,6 +98,7 @@ def request_of_run(cluster: Cluster) -> TableRestore:
         file=f"{cluster.pgbackrest.restore_test_path}/dumps/{database}-{now}.dump",
         load=load,
         notes=tuple(abandoned(target, path, archive)),
+        earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
     )
 
 
@@ -143,12 +149,25 @@ def dump(node: Node, request: TableRestore) -> Commands:
         )
     start = StringCommand(
         f"systemctl reset-failed {UNIT} 2>/dev/null; systemd-run --quiet --no-block --unit", UNIT,
-        "--uid postgres --gid postgres --nice 19",
+        "--uid postgres --gid postgres --nice 19", *_earlier_programs(node, request),
         f"--property ExecStopPost='{RESTORE_TEST} clean'", KEEP_RESERVE,
         QuoteString(node.cluster.pgbackrest.restore_test_path), RESTORE_TEST, "dump",
         *map(QuoteString, arguments),
     )  # fmt: skip
     yield from units.run(UNIT, start, HINT)
+
+
+def _earlier_programs(node: Node, request: TableRestore) -> list[str]:
+    if request.earlier is None:
+        return []
+    version, number = request.earlier
+    programs = at_version(node, version).platform.postgresql_bin
+    if state.is_executing and read(MissingDirectories, paths=[programs]):
+        raise ClusterError(
+            f"this backup needs PostgreSQL {version}, which {host.name} does not have",
+            "Install its server there, and the extensions that the database had.",
+        )
+    return [f"--setenv PGHA_BIN={programs} --setenv PGHA_ARCHIVE={version}-{number}"]
 
 
 @operation("Load the tables")

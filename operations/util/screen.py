@@ -31,6 +31,10 @@ COMMANDS = {
     r"day2/status\.py": "pgha status",
     r"day2/drift\.py": "pgha drift",
     r"day2/switchover\.py": "pgha switchover",
+    r"day2/upgrade\.py --dry": "pgha upgrade --preview",
+    r"day2/upgrade(?:_major)?\.py": "pgha upgrade",
+    r"day2/upgrade_trial\.py": "pgha upgrade --test",
+    r"day2/upgrade_(keep|undo)\.py": r"pgha upgrade --\1",
     r"day2/restore_undo\.py(?: --data target=)?": "pgha restore --undo ",
     r"day2/restore\.py --data target='([^']*)'": r'pgha restore "\1"',
     r"day2/restore\.py": "pgha restore",
@@ -131,7 +135,7 @@ class Screen(BaseStateCallback):
 
     def _line(self) -> str:
         seconds = _duration(time.monotonic() - self._began)
-        return f"  {self._phase:<20}{seconds:>7}  {self._detail}".rstrip()
+        return f"  {self._phase:<24}{seconds:>7}  {self._detail}".rstrip()
 
     def _keep_drawing(self) -> None:
         while True:

@@ -8,6 +8,7 @@ from pyinfra import host, state
 from pyinfra.api import StringCommand
 
 from facts.services import LOG_SECONDS, LastError
+from operations import operation
 from operations.util import connection
 from operations.util.reading import forget, read
 from operations.util.screen import show_wait
@@ -82,6 +83,12 @@ def _error(what: str, seconds: float, seen: Seen, hint: str) -> ClusterError:
 
 def _colon(seen: Seen | str) -> str:
     return f": {seen}" if str(seen) else ""
+
+
+@operation("Wait for the other hosts")
+def wait_for_all() -> None:
+    """Order the operations of different hosts, as `run.barrier` does, within a phase."""
+    host.noop("all hosts are ready")
 
 
 def retry(command: StringCommand, tries: int) -> StringCommand:

@@ -18,6 +18,7 @@ OF_SCRIPTS = {
     "day2/clone.py": ("target", "confirm"),
     "day2/drift.py": DEPLOY,
     "day2/drill.py": ("fault", "confirm"),
+    "day2/reboot.py": ("reboot_host", "max_transaction_seconds"),
     "day2/restore.py": ("target", "repository", "confirm"),
     "day2/restore_table.py": ("target", "repository", "tables", "database", "load"),
     "day2/restore_undo.py": ("target", "confirm"),
@@ -25,6 +26,11 @@ OF_SCRIPTS = {
     "day2/rotate_passwords.py": ("secrets", *DEPLOY),
     "day2/show_secrets.py": ("secret",),
     "day2/switchover.py": ("candidate",),
+    "day2/upgrade.py": ("reboot", "max_transaction_seconds"),
+    "day2/upgrade_keep.py": (),
+    "day2/upgrade_major.py": ("major", "confirm", "max_transaction_seconds"),
+    "day2/upgrade_trial.py": ("major",),
+    "day2/upgrade_undo.py": ("confirm",),
 }
 
 
@@ -87,6 +93,22 @@ class Options(Component, prefix=""):
         None,
         title="The name of the cluster, so that this does not ask for it.",
         description="the name of the cluster",
+    )
+    # Upgrades.
+    reboot: Literal["yes"] | None = Field(
+        None,
+        title="Also upgrade the kernel and all other packages, and reboot the hosts that need it.",
+        description="yes, or leave it out",
+    )
+    major: Literal[18, 19] | None = Field(
+        None, title="Upgrade PostgreSQL to this major version.", description="18 or 19"
+    )
+    reboot_host: str | None = Field(None, description="the name of a host")
+    max_transaction_seconds: int | None = Field(
+        None,
+        ge=1,
+        title="Refuse to start while a transaction is older than this; by default, 60.",
+        description="a number of seconds, 1 or more",
     )
     # Restores.
     target: str | None = Field(None, description="a recovery target, as in day2/restore.py")

@@ -9,6 +9,8 @@ output: '1700000000
   '
 fact:
   stanza: false
+  database: 0
+  version: 0
   system: ''
   systems: []
   backups: []

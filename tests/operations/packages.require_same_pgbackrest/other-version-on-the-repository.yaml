@@ -5,4 +5,4 @@ peers:
     InstalledPackages: {pgbackrest: 2.55-1}
 refuses:
 - pgBackRest is 2.54-1 on node1 and 2.55-1 on pgbackrest
-- Install the same version on both hosts. See "Upgrade packages" in docs/maintenance.md.
+- Install the same version on all hosts. See "pgBackRest differs between hosts" in docs/upgrades.md.

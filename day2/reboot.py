@@ -1,0 +1,14 @@
+"""Reboot a host, and wait until the cluster is healthy again. The primary switches over first.
+
+    pyinfra inventory.py day2/reboot.py -y --data reboot_host=node3
+
+It refuses to start unless the cluster is healthy.
+"""
+
+from operations import preflight, status, upgrade
+from operations.upgrade import planning
+
+node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
+
+upgrade.deploy(node, secrets, planning.plan_reboot(node))
+status.deploy(node)

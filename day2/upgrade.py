@@ -1,0 +1,22 @@
+"""Install the minor releases of all components, one host at a time, with one switchover.
+
+    pyinfra inventory.py day2/upgrade.py --dry
+    pyinfra inventory.py day2/upgrade.py -y
+    pyinfra inventory.py day2/upgrade.py -y --data reboot=yes
+
+With reboot=yes, it also upgrades the kernel and all other packages, and reboots the hosts that need
+it. It refuses to start unless the cluster is healthy. If a run is interrupted, the same command
+continues it.
+"""
+
+from operations import checks, preflight, run, status, upgrade
+from operations.upgrade import planning
+
+node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
+steps = planning.plan_upgrade(node)
+
+if steps:
+    upgrade.deploy(node, secrets, steps)
+    run.barrier("health checks")
+    checks.deploy(node, secrets)
+    status.print_note("Now run deploy.py: it updates extensions, and uses what new versions offer.")

@@ -1,0 +1,13 @@
+"""Give up the way back from a major upgrade: its member becomes a replica of the new version.
+
+    pyinfra inventory.py day2/upgrade_keep.py -y
+
+If a run is interrupted, the same command continues it.
+"""
+
+from operations.upgrade import major
+from operations.upgrade.major import planning
+
+node, secrets = planning.check()
+
+major.keep(node, secrets, planning.plan_keep(node))

@@ -1,0 +1,15 @@
+"""Upgrade PostgreSQL to another major version, in place. One replica stays as the way back.
+
+    pyinfra inventory.py day2/upgrade_major.py --dry --data major=19
+    pyinfra inventory.py day2/upgrade_major.py -y --data major=19 --data confirm=<cluster name>
+
+day2/upgrade_trial.py has to pass first. If a run is interrupted, the same command continues it.
+Afterwards, run day2/upgrade_keep.py or day2/upgrade_undo.py.
+"""
+
+from operations.upgrade import major
+from operations.upgrade.major import planning
+
+node, secrets = planning.check()
+
+major.deploy(node, secrets, planning.plan_upgrade(node))

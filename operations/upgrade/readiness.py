@@ -1,0 +1,106 @@
+"""Whether the cluster can do without one of its hosts for a while."""
+
+from pyinfra import host
+
+from facts.etcd import EtcdVotes
+from facts.patroni import PatroniStatus
+from facts.services import StartingUnits
+from facts.upgrades import OldestTransaction
+from operations import operation, run
+from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT
+from operations.util.reading import read, read_if_up
+from operations.util.wait import Seen, wait_until
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.safety import PatroniMember, leader
+from pgha.wal import format_size
+
+TRANSACTION_SECONDS = 60
+
+
+def require_ready(node: Node, action: str) -> str:
+    """Return the primary's name, or refuse (ClusterError) to begin.
+
+    + action: what is refused, such as "upgrade"
+    """
+    cluster = node.cluster
+    require_all_hosts(cluster, action)
+    members = read_members(cluster)
+    primary, problem = leader(members), _problem(cluster, members)
+    if problem or not primary:
+        raise ClusterError(
+            f"cannot {action}: {problem}",
+            "Run this again when verify.py passes. A member that has just restarted needs some"
+            " seconds.",
+        )
+    _refuse_long_work(node, action)
+    return primary.name
+
+
+def require_all_hosts(cluster: Cluster, action: str) -> None:
+    for member in cluster.hosts:
+        if member.name not in run.active_hosts():
+            raise ClusterError(
+                f"cannot {action}: {member.name} is not part of this run",
+                "Run again without --limit and --exclude.",
+            )
+
+
+def _refuse_long_work(node: Node, action: str) -> None:
+    limit = run.options().max_transaction_seconds or TRANSACTION_SECONDS
+    for member in node.cluster.postgres_members:
+        oldest = read(OldestTransaction, on=member.name, fresh=True, **node.server)
+        if oldest and oldest["seconds"] > limit:
+            raise ClusterError(
+                f"cannot {action}: a transaction of {oldest['role']} on {member.name} has been open"
+                f" for {oldest['seconds']} s (pid {oldest['pid']})",
+                f"Wait until it has ended. To allow more than {limit} s, add"
+                " --data max_transaction_seconds=3600.",
+            )
+    repository = node.cluster.repository.name
+    for unit in read(StartingUnits, on=repository, fresh=True, pattern="pgbackrest-backup*"):
+        raise ClusterError(
+            f"cannot {action}: a backup is running, and would fail",
+            f"Wait until it has ended, or run `sudo systemctl stop {unit}` on {repository}.",
+        )
+
+
+@operation("Wait until the cluster is healthy")
+def wait_ready(node: Node) -> None:
+    """Wait until all members of Patroni and etcd are healthy, and no replica lags."""
+
+    def problem() -> str:
+        return _problem(node.cluster, read_members(node.cluster))
+
+    wait_until(
+        "a healthy cluster", lambda: not problem(), HEALTHY_SECONDS,
+        f"{LOOK_HINT} Then run this again to continue.", look=lambda: Seen(problem()),
+    )  # fmt: skip
+    host.noop("the cluster is healthy")
+
+
+def read_members(cluster: Cluster) -> list[PatroniMember]:
+    """Return the status of all members. Not every host may query Patroni, so a member does."""
+    first = cluster.postgres_members[0].name
+    return read_if_up(PatroniStatus, first, fresh=True, urls=cluster.rest_urls) or []
+
+
+def _problem(cluster: Cluster, members: list[PatroniMember]) -> str:
+    """Return why no host may stop now, or "" if one may."""
+    for member in members:
+        if not member.is_healthy:
+            return f"{member.name} is {member.state}"
+    if not leader(members):
+        return "no primary is running"
+    for replica in (member for member in members if not member.is_leader):
+        if (replica.lag or 0) > cluster.verify.max_lag_mib << 20:
+            return f"{replica.name} lags {format_size(replica.lag or 0)} behind"
+        # If another replica stopped now, commits would wait for Patroni to choose this one.
+        if not replica.is_synchronous and cluster.general.durability != "async":
+            return f"{replica.name} is not a synchronous standby yet"
+    first = cluster.etcd_members[0].name
+    votes = read_if_up(EtcdVotes, first, fresh=True, endpoints=cluster.etcd_endpoints) or {}
+    for voter in cluster.etcd_members:
+        if not votes.get(cluster.etcd_client_url(voter)):
+            return f"etcd on {voter.name} is not healthy"
+    return ""

@@ -1,0 +1,62 @@
+"""Upgrade packages and PostgreSQL, and reboot hosts."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import click
+
+from pgha.settings.options import OF_SCRIPTS
+from pgha_cli.command_line import command, host, options, run
+
+HEADING = "Upgrade"
+YES = click.option("-y", "--yes", is_flag=True, help="Do not ask before services restart.")
+SCRIPTS = {"test": "trial", "keep": "keep", "undo": "undo"}
+
+
+@command(HEADING)
+@click.option("--preview", is_flag=True, help="Only show what would happen, and what that costs.")
+@options("reboot")
+@click.option("--major", metavar="VERSION", help="Upgrade PostgreSQL to this major version.")
+@click.option("--test", is_flag=True, help="With --major: only test it, on a restored copy.")
+@click.option("--keep", is_flag=True, help="Give up the way back from a major upgrade.")
+@click.option("--undo", is_flag=True, help="Return to the version before a major upgrade.")
+@click.option("--exclude", multiple=True, metavar="HOST", help="With --undo: a host that is lost.")
+@options("max_transaction_seconds", "confirm")
+@YES
+def upgrade(preview: bool, exclude: Sequence[str], yes: bool, **data: Any) -> None:
+    """Install minor releases, or upgrade PostgreSQL's major version.
+
+    If it is interrupted, the same command continues it.
+
+    \b
+        pgha upgrade --preview
+        pgha upgrade --reboot
+        pgha upgrade --major 19 --test
+        pgha upgrade --major 19
+        pgha upgrade --keep
+    """
+    chosen = [script for flag, script in SCRIPTS.items() if data.pop(flag)]
+    if len(chosen) > 1:
+        raise click.UsageError("--test, --keep and --undo exclude each other")
+    kind = chosen[0] if chosen else "major" if data["major"] else ""
+    script = f"day2/upgrade_{kind}.py" if kind else "day2/upgrade.py"
+    for name, value in data.items():
+        if value is not None and name not in OF_SCRIPTS[script]:
+            raise click.UsageError(f"--{name.replace('_', '-')} has no effect in this upgrade")
+    arguments = [*["--dry"] * preview, *(f"--exclude={host(name)}" for name in exclude)]
+    run(script, data, *arguments, confirms=not yes)
+
+
+@command(HEADING)
+@click.argument("name", metavar="HOST")
+@options("max_transaction_seconds")
+@YES
+def reboot(name: str, yes: bool, **data: Any) -> None:
+    """Reboot a host, and wait until the cluster is healthy again.
+
+    If it is the primary, another member takes over first.
+
+    \b
+        pgha reboot node3
+    """
+    run("day2/reboot.py", {"reboot_host": host(name), **data}, confirms=not yes)

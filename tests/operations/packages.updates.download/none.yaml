@@ -1,0 +1,3 @@
+arguments:
+  names: []
+noop: there are no updates

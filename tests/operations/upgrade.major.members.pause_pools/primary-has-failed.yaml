@@ -1,0 +1,6 @@
+host: haproxy
+peers:
+  node1:
+    MajorProgress:
+      state: failed
+noop: the primary does not wait for this

@@ -1,0 +1,4 @@
+facts:
+  MajorProgress:
+    plan: null
+noop: they are removed

@@ -1,0 +1,4 @@
+facts:
+  MajorProgress:
+    state: committed
+noop: there is no interrupted upgrade here

@@ -1,0 +1,5 @@
+facts:
+  MajorProgress:
+    state: upgrading
+commands:
+- /usr/local/sbin/pgha-upgrade cancel

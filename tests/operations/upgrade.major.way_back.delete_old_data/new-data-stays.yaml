@@ -1,0 +1,6 @@
+host: node3
+facts:
+  MajorProgress:
+    state: finished
+    version: 19
+noop: it is deleted

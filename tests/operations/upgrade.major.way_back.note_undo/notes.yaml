@@ -1,0 +1,3 @@
+host: node3
+commands:
+- touch /var/lib/pgha-upgrade/undo && sync /var/lib/pgha-upgrade

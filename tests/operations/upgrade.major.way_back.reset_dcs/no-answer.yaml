@@ -1,0 +1,4 @@
+facts:
+  EtcdValue: ''
+refuses:
+- etcd does not answer

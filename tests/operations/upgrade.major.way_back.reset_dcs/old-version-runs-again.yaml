@@ -1,0 +1,7 @@
+facts:
+  EtcdValue: '7'
+peers:
+  node3:
+    MajorProgress:
+      state: finished
+noop: etcd describes the old data

@@ -1,0 +1,7 @@
+host: node3
+facts:
+  PatroniConfig:
+    but:
+      pause: true
+commands:
+- cd / && runuser -u postgres -- patronictl -c /etc/patroni/config.yml resume

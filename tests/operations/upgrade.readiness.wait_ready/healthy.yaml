@@ -1,0 +1,10 @@
+facts:
+  PatroniStatus:
+    node1: leader
+    node2: streaming synchronous
+    node3: streaming synchronous
+  EtcdVotes:
+  - node1
+  - node2
+  - node3
+noop: the cluster is healthy

@@ -1,0 +1,7 @@
+facts:
+  PatroniStatus:
+    node1: leader
+    node2: streaming synchronous
+    node3: streaming synchronous
+refuses:
+- did not stop node1

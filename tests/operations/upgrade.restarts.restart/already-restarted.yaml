@@ -1,0 +1,7 @@
+arguments:
+  step:
+    services:
+    - etcd
+facts:
+  OutdatedServices: {}
+noop: no service runs replaced files
