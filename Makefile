@@ -4,8 +4,8 @@
 PYTHON ?= python3
 BIN := .venv/bin
 
-.PHONY: help setup cluster demo docs test lint unit e2e test-long test-backup test-alerts test-faults \
-    el-smoke debian-smoke pg19-smoke test-el test-el8 test-el9 test-all bench bench-failover bench-backup reference screenshots recording clean lock
+.PHONY: help setup cluster demo docs test lint unit e2e test-long test-backup test-alerts test-faults test-upgrades \
+    el-smoke debian-smoke pg19-smoke test-el test-el8 test-el9 test-all bench bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
 # rockylinux:9.
@@ -85,6 +85,10 @@ test-faults: export PGHA_TESTBED = pgha-test
 test-faults: .venv/ready  ## inject every fault twice under load, or some: FAULTS="a b" (45 minutes)
 	$(call on_containers,-m e2e tests/e2e/test_faults.py)
 
+test-upgrades: export PGHA_TESTBED = pgha-test
+test-upgrades: .venv/ready  ## upgrade packages, PostgreSQL and the operating system under load (an hour)
+	$(call on_containers,-m e2e tests/e2e/upgrades)
+
 debian-smoke: export PGHA_TESTBED = pgha-test
 debian-smoke: export PGHA_BASE = debian13-pg17
 debian-smoke: .venv/ready  ## deploy, fail over and restore PostgreSQL 17 with nothing but Debian 13's packages
@@ -110,7 +114,7 @@ test-el9: export PGHA_BASE = el9
 test-el8 test-el9: .venv/ready
 	$(call on_containers,-m el tests/e2e)
 
-test-all: test test-long test-backup test-alerts test-faults test-el bench bench-failover bench-backup  ## run all of it (half a day)
+test-all: test test-long test-backup test-alerts test-faults test-upgrades test-el bench bench-failover bench-backup  ## run all of it (half a day)
 
 bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
 	$(BIN)/python -m tests.bench.deploy
@@ -121,6 +125,10 @@ bench-failover: .venv/ready  ## measure failovers, 20 of each kind, and write do
 
 bench-backup: .venv/ready  ## measure backups and restores, and write docs/figures/backups.md
 	$(BIN)/python -m tests.bench.backup
+
+bench-upgrade: export PGHA_TESTBED = pgha-bench
+bench-upgrade: .venv/ready  ## measure upgrades with 1 and 10 GB of data, for docs/upgrades.md
+	$(BIN)/python -m tests.bench.upgrade
 
 reference: .venv/ready  ## write docs/settings.md and the tables of docs/platforms.md from the code
 	$(BIN)/python -m pgha.settings.reference

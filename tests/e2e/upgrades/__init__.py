@@ -1,0 +1,1 @@
+"""Upgrades of one cluster, in the order of the files: `make test-upgrades`."""

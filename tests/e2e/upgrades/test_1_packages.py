@@ -1,0 +1,145 @@
+"""`pgha upgrade` and `pgha reboot`, under write load."""
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import psycopg
+import pytest
+
+from tests.e2e import deadlines
+from tests.e2e import testbed as bed
+from tests.e2e.upgrades.upgrading import change_settings, pgha, publish_updates, writing
+
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
+# Clients of the pooled port keep their connections when these are upgraded.
+BEHIND_THE_POOLS = ("postgresql-17", "patroni", "pgbackrest", "etcd-server", "haproxy")
+
+
+def started(host: str, unit: str) -> str:
+    """Return what changes when a unit restarts."""
+    return bed.on(host, f"systemctl show -p InvocationID --value {unit}")
+
+
+@contextmanager
+def pooled_reads() -> Iterator[list[str]]:
+    """Read in one session of the pooled port during the block, and collect the errors."""
+    errors, stop = list[str](), threading.Event()
+
+    def read() -> None:
+        try:
+            with bed.connect(bed.POOLED, dbname="app_ro", host=bed.VIRTUAL_IP) as connection:
+                while not stop.is_set():
+                    connection.execute("SELECT pg_sleep(0.05)")
+        except psycopg.Error as error:
+            errors.append(str(error))
+
+    reader = threading.Thread(target=read)
+    reader.start()
+    try:
+        yield errors
+    finally:
+        stop.set()
+        reader.join()
+
+
+def test_from_debians_packages_to_those_of_pgdg() -> None:
+    change_settings(packages_source="pgdg")
+    bed.deploy()
+    before = started("node1", "patroni")
+    preview = pgha("upgrade", "--preview")
+    assert " 4.0.7" in preview
+    assert "-> 4.1." in preview
+    assert "switches over from" in preview
+    assert started("node1", "patroni") == before
+    with writing():
+        pgha("upgrade", "-y")
+    assert "patroni 4.1" in bed.on("node1", "patroni --version")
+    bed.deploy()
+    assert "is up to date" in pgha("upgrade")
+
+
+def test_pooled_clients_see_no_error() -> None:
+    publish_updates(*BEHIND_THE_POOLS)
+    assert "security updates: " in pgha("check")
+    timeline, pooler = bed.TARGET.timeline(), started("haproxy", "pgbouncer")
+    with writing() as clients, pooled_reads() as read_errors:
+        output = pgha("upgrade", "-y")
+    assert clients.pooled_errors == read_errors == []
+    assert bed.TARGET.timeline() == timeline + 1, "there is one switchover"
+    assert started("haproxy", "pgbouncer") == pooler
+    assert "no security update is pending" in output
+    assert "uses replaced files" in output
+
+
+def test_it_refuses_to_start_on_a_cluster_that_is_not_ready() -> None:
+    with bed.connect(bed.RW) as connection, connection.transaction():
+        connection.execute("SELECT pg_sleep(2)")
+        output = pgha("upgrade", "--max-transaction-seconds", "1", status=1)
+    assert "a transaction of app on " in output
+    replica = next(name for name in bed.NODES if name != bed.primary())
+    for unit, problem in (("patroni", f"{replica} is unreachable"), ("etcd", f"etcd on {replica}")):
+        bed.on(replica, f"systemctl stop {unit}")
+        output = pgha("reboot", "haproxy2", "-y", status=1)
+        bed.on(replica, f"systemctl start {unit}")
+        assert f"cannot reboot haproxy2: {problem}" in output
+        bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
+
+
+STEPS = (
+    "Download updates", "Install updates", "Move pooled reads", "Restart services",
+    "Route reads to all replicas", "Pause pooled sessions", "Switch over", "== node3: etcd",
+    "== haproxy: HAProxy",
+)  # fmt: skip
+
+
+def test_the_same_command_continues_a_killed_upgrade() -> None:
+    bed.deploy("--data", "packages_locked=true", "--data", "phases=packages")
+    publish_updates(*BEHIND_THE_POOLS, "pgbouncer", "keepalived")
+    command = bed.command("day2/upgrade.py", "-y", "--data", "packages_locked=true")
+    with writing():
+        for step in STEPS:
+            bed.kill_at(step, command)
+            bed.wait_until("the cluster to settle", is_ready, deadlines.REJOIN)
+        assert bed.pyinfra(*command[4:]).code == 0
+    assert "patroni" in bed.on("node1", "apt-mark showhold")
+    for host in bed.HOSTS:
+        bed.on(host, "apt-mark unhold $(apt-mark showhold)")
+    assert "is up to date" in pgha("upgrade")
+    assert "DRAIN" not in bed.on("haproxy", "curl -s '127.0.0.1:7000/;csv' | grep ^ro_replicas")
+
+
+def is_ready() -> bool:
+    roles = [member["role"] for member in bed.members().values()]
+    return bed.TARGET.is_healthy() and "replica" not in roles  # all are synchronous
+
+
+def test_reboot_the_primary() -> None:
+    primary = bed.primary()
+    before = started(primary, "systemd-journald")
+    with writing() as clients:
+        pgha("reboot", primary, "-y")
+    assert started(primary, "systemd-journald") != before
+    assert bed.primary() != primary
+    assert clients.pooled_errors == []
+
+
+def test_other_packages_need_the_option_reboot() -> None:
+    publish_updates("procps")
+    assert "not included without --reboot" in pgha("upgrade")
+    before = {host: started(host, "systemd-journald") for host in bed.HOSTS}
+    with writing():
+        bed.kill_at("Reboot", bed.command("day2/upgrade.py", "-y", "--data", "reboot=yes"))
+        bed.wait_until(
+            "the first reboot",
+            lambda: any(journal(host) not in ("", before[host]) for host in bed.NODES),
+        )
+        bed.wait_until("the cluster to settle", is_ready, deadlines.REJOIN)
+        pgha("upgrade", "--reboot", "-y")
+    assert [host for host in bed.HOSTS if journal(host) == before[host]] == []
+    assert "is up to date" in pgha("upgrade", "--reboot")
+
+
+def journal(host: str) -> str:
+    """Return what changes when a host reboots; "" while it is down."""
+    return bed.on(host, "systemctl show -p InvocationID --value systemd-journald", check=False)
