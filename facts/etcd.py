@@ -48,6 +48,7 @@ class EtcdMembers(_Etcdctl[list[EtcdMember] | None]):
                 id=f"{member['ID']:x}",  # as etcdctl expects it
                 name=member.get("name", ""),
                 peer_url=(member.get("peerURLs") or [""])[0],
+                is_learner=bool(member.get("isLearner")),
             )
             for member in answer["members"]
         ]

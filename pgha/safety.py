@@ -31,6 +31,11 @@ class EtcdMember:
     id: str
     name: str
     peer_url: str
+    is_learner: bool = False
+
+    @property
+    def address(self) -> str:
+        return self.peer_url.rpartition("/")[2].partition(":")[0]
 
 
 EtcdStart = Literal["keep", "first start", "join"]

@@ -138,9 +138,9 @@ def etcd_health(short: Sequence[str], query: Query) -> dict[str, bool]:
 def etcd_members(short: Sequence[str], query: Query) -> list[EtcdMember]:
     members = []
     for line in short:
-        number, name, address = line.split()
+        number, name, address, *learner = line.split()
         url = f"https://{address}:{query.cluster.etcd.peer_port}"
-        members.append(EtcdMember(number, name.strip("-"), url))
+        members.append(EtcdMember(number, name.strip("-"), url, bool(learner)))
     return members
 
 

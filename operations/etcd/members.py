@@ -19,7 +19,7 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.etcd import EtcdMembers, EtcdVotes
 from facts.files import ComponentState, FilesAndUnits
 from operations import Commands, operation, run
-from operations.etcd import auth
+from operations.etcd import auth, learners
 from operations.util import files
 from operations.util.errors import ABOVE
 from operations.util.files import Directory, File
@@ -104,6 +104,8 @@ def join_or_restart(node: Node) -> Commands:
     current = files.read(desired, [UNIT], also=paths.also)
     changed = files.differing(desired, current)
     if paths.is_member(current):
+        if paths.start_file in current["paths"]:  # the run that added it may have been interrupted
+            yield from learners.promote(node)
         # etcd reads the CA file only when it starts, unlike its certificate. An interrupted run may
         # have left a file that etcd has not read yet.
         is_stale = files.is_stale(current, UNIT, (paths.environment, DROP_IN, CA_FILE))
@@ -126,6 +128,7 @@ def join_or_restart(node: Node) -> Commands:
         yield from _join(node, paths, members)
         yield from files.write(changed)
         yield _start_command(current)
+        yield from learners.promote(node)
     wait_until(
         "this etcd member to become healthy",
         lambda: _are_healthy(node.cluster, [node.host]),
@@ -217,12 +220,13 @@ def _join(node: Node, paths: _Paths, members: list[EtcdMember]) -> Commands:
     replaced = _replaced(node, members)
     for member in replaced:
         yield StringCommand(etcdctl, "member remove", QuoteString(member.id))
+    others = [m for m in members if m not in replaced]
+    learner = learners.option(others)
     # etcd rejects a new member until all others have been connected for five seconds.
     peer_urls = StringCommand("--peer-urls=", QuoteString(url), _separator="")
-    add = StringCommand(etcdctl, "member add", QuoteString(node.name), peer_urls)
+    add = StringCommand(etcdctl, "member add", QuoteString(node.name), peer_urls, *learner)
     yield retry(add, tries=15)
     names = {cluster.etcd_peer_url(m): m.name for m in cluster.etcd_members}
-    others = [m for m in members if m not in replaced]
     pairs = [f"{names.get(m.peer_url, m.name)}={m.peer_url}" for m in others]
     start_file = _start_file(node, paths, "existing", [*pairs, f"{node.name}={url}"])
     yield from files.write([start_file])
