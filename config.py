@@ -44,6 +44,10 @@ def _create_known_hosts() -> None:
 if context := click.get_current_context(silent=True):
     _create_known_hosts()
     run.start(context.params, context.obj)
+    if "day2/remove.py" in run.scripts():
+        from operations.leaving import connections
+
+        connections.watch()
     context.call_on_close(run.finish)
     signal.signal(signal.SIGINT, run.interrupt)  # pyinfra's own handler exits with status 0
     # A host that is down must not keep the others from renewing their certificates in time.

@@ -38,7 +38,8 @@ def print_status(node: Node, after_deploy: bool = False) -> None:
     members = [member for member in cluster.postgres_members if member.name in active]
     if state.is_executing and run.first_of(members or cluster.hosts):
         unknown = ["", "This run includes no database host, so the cluster's status is unknown."]
-        changes = ["", *changes_table(_changes()), *_next_step()] if after_deploy else []
+        is_last = after_deploy and not run.options().leaving  # a removal continues after its deploy
+        changes = ["", *changes_table(_changes()), *_next_step()] if is_last else []
         run.report("\n".join([*(_lines(cluster) if members else unknown), *changes]))
     host.noop("the status follows at the end")
 
@@ -61,7 +62,7 @@ def _lines(cluster: Cluster) -> list[str]:
         "Connect to",
         *_endpoints(cluster),
         "",
-        f"Last backup: {_last_backup(cluster)}",
+        f"Last backup: {last_backup(cluster)}",
     ]
 
 
@@ -164,7 +165,8 @@ def _live_page(cluster: Cluster, monitoring: Host) -> str:
     return f"http://{monitoring.address}:{PROMETHEUS_PORT}/consoles/cluster.html"
 
 
-def _last_backup(cluster: Cluster) -> str:
+def last_backup(cluster: Cluster) -> str:
+    """Return the newest backup in one line, or why it is unknown."""
     repository = cluster.repository.name
     if repository not in run.active_hosts():
         return f"unknown, because this run does not include {repository}"

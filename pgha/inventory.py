@@ -17,7 +17,7 @@ NAME = re.compile(r"(@[a-z]+/)?[A-Za-z0-9][A-Za-z0-9._-]*")
 
 def build_hosts(inventory: Iterable[InventoryHost]) -> tuple[Host, ...]:
     """Return the hosts of an inventory; raises ClusterError for a mistake in it."""
-    members = tuple(_host(host) for host in inventory)
+    members = tuple(build_host(host) for host in inventory)
     _check_groups(members)
     _check_unique(members)
     return members
@@ -34,7 +34,8 @@ def check_groups_of(host: InventoryHost) -> None:
     )
 
 
-def _host(host: InventoryHost) -> Host:
+def build_host(host: InventoryHost) -> Host:
+    """Return one host of an inventory; raises ClusterError for a mistake in it."""
     address = host.data.get("address", host.data.get("ssh_hostname", host.name))
     if not NAME.fullmatch(host.name):
         raise ClusterError(
@@ -100,14 +101,14 @@ def _check_unique(members: tuple[Host, ...]) -> None:
                 "Use a unique address for each host. If this is one host, give it the same name in"
                 " each group.",
             )
-        if one.is_postgres and other.is_postgres and _slot(one) == _slot(other):
+        if one.is_postgres and other.is_postgres and slot_name(one.name) == slot_name(other.name):
             raise ClusterError(
                 f"the host names {one.name} and {other.name} are too similar: both have the"
-                f" replication slot {_slot(one)}",
+                f" replication slot {slot_name(one.name)}",
                 "Change more than dots, dashes, underscores or upper case.",
             )
 
 
-def _slot(member: Host) -> str:
+def slot_name(member: str) -> str:
     """Return the name that Patroni gives to the replication slot of a member."""
-    return re.sub("[-.]", "_", member.name.lower())[:63]
+    return re.sub("[-.]", "_", member.lower())[:63]

@@ -153,37 +153,6 @@ def leader(members: Sequence[PatroniMember]) -> PatroniMember | None:
     return next((m for m in members if m.is_leader and m.is_healthy), None)
 
 
-LOST = "If that host is lost, wait until patroni_ttl has passed."
-
-
-def require_described(members: Sequence[PatroniMember], described: Mapping[str, str]) -> None:
-    """Raise ClusterError if a running member is missing in the inventory.
-
-    HAProxy would route no client to it. If it is the primary, or becomes it, all writes stop.
-
-    + described: the addresses of the database hosts in the inventory, by name
-    """
-    missing = [
-        # A member under another name is refused as a renamed host.
-        m for m in members if m.name not in described and m.address not in described.values()
-        # Patroni lists a stopped or lost member until the leader lock TTL has passed.
-        and m.state != "stopped"
-    ]  # fmt: skip
-    for member in sorted(missing, key=lambda m: not m.is_leader):
-        if member.is_leader:
-            raise ClusterError(
-                f"{member.name} is the primary, but is not in the group postgres of the inventory:"
-                " all writes would stop",
-                "Add it again. To remove it, run day2/switchover.py first, and then"
-                f" `sudo systemctl disable --now patroni` on {member.name}. {LOST}",
-            )
-        raise ClusterError(
-            f"{member.name} is a running replica, but is not in the group postgres of the"
-            " inventory: if it became the primary, all writes would stop",
-            f"Add it again, or run `sudo systemctl disable --now patroni` on {member.name}. {LOST}",
-        )
-
-
 def next_restart(
     members: Sequence[PatroniMember], within: Sequence[str]
 ) -> tuple[Literal["restart", "switchover"], PatroniMember] | None:

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 
 from pydantic import ValidationError
 
-from pgha import names, sizing, slots
+from pgha import names, removal, sizing, slots
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.hosts import Host
@@ -34,7 +34,7 @@ def build_cluster(
 
     + defaults: finds settings of a component on hosts that do not have it
     """
-    inventory = list(hosts)
+    inventory = removal.remaining(hosts)
     for host in inventory:
         check_groups_of(host)
         names.check_settings(set(host.data))
@@ -139,11 +139,6 @@ def _check_virtual_ip(cluster: Cluster) -> None:
         raise ClusterError(
             f"haproxy_virtual_ip cannot be {virtual_ip!r}",
             "Use an unused IPv4 address in the network of the HAProxy hosts, or None.",
-        )
-    if len(cluster.haproxy_hosts) == 1:
-        raise ClusterError(
-            f"haproxy_virtual_ip is {virtual_ip}, but there is only one HAProxy host",
-            "Add another host to the group haproxy, or set haproxy_virtual_ip to None.",
         )
     for host in cluster.hosts:
         if host.address == virtual_ip:

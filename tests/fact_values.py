@@ -6,7 +6,8 @@ A case names only what matters in its situation; the functions below add the res
                     "desired" is every file that the operation wants, with the right content. `but`
                     changes some ("absent", "changed" or single values) and adds other paths.
     EtcdHealth:     [node1, node2], the healthy members; the same for EtcdVotes
-    EtcdMembers:    [1a node1 10.0.0.11], with ID, name ("-" before the first start) and address
+    EtcdMembers:    [1a node1 10.0.0.11], with ID, name ("-" before the first start) and address,
+                    and "learner" for a member without a vote
     PatroniCluster: {node1: leader, node2: streaming pending, node3: replaying lag=7}
     PatroniStatus:  the same, and "synchronous" for a synchronous standby, "lowers" or "only_lowers"
                     for a pending restart that lowers a parameter, "pending=max_connections" for
@@ -44,6 +45,9 @@ A case names only what matters in its situation; the functions below add the res
     AvailablePackages: {but: {patroni: "3.0", etcd-server: null}}, the versions that differ from
                     the newest ones; null for a package that no repository has
 
+    HostOrigins:    {footprint: {packages: [haproxy]}, accounts: [postgres], kept: true}, and the
+                    other keys of the fact; without `footprint`, no deploy has written one
+
 null is what a fact returns if it could not read something. All other facts are written as they are.
 """
 
@@ -55,6 +59,7 @@ from datetime import timedelta
 from typing import Any
 
 from facts.files import ComponentState, PathState, UnitState
+from facts.footprint import Account, Origins
 from facts.parameters import Start
 from facts.restorable import Restorable
 from facts.services import UnitRun
@@ -65,6 +70,7 @@ from operations.restore.tables import TableRestore
 from operations.util.files import Directory, File
 from pgha import major_report
 from pgha.cluster import Cluster
+from pgha.footprint import Footprint
 from pgha.logs import Cause
 from pgha.major import MajorPlan, Progress
 from pgha.patroni_config import APPLIED, dynamic_configuration
@@ -130,7 +136,9 @@ def _other_file() -> PathState:
     return PathState(mode="644", user="root", group="root", mtime=WRITTEN, sum="1" * 64, lines=[])
 
 
-def etcd_health(short: Sequence[str], query: Query) -> dict[str, bool]:
+def etcd_health(short: Sequence[str] | dict[str, bool], query: Query) -> dict[str, bool]:
+    if isinstance(short, dict):  # by URL, for members that the inventory lacks
+        return short
     members = query.cluster.etcd_members
     return {query.cluster.etcd_client_url(member): member.name in short for member in members}
 
@@ -339,6 +347,16 @@ def upgrade_report(short: str, _: Query) -> major_report.Report:
     )
 
 
+def host_origins(short: Mapping[str, Any], _: Query) -> Origins:
+    account = Account(is_system=True, is_kept=short.get("kept", False))
+    return Origins(
+        footprint=Footprint(**short["footprint"]) if "footprint" in short else None,
+        accounts=dict.fromkeys(short.get("accounts", ()), account),
+        logged=short.get("logged", []),
+        enabled=short.get("enabled", []),
+    )
+
+
 EXPAND: dict[str, Callable[[Any, Query], Any]] = {
     "FilesAndUnits": files_and_units,
     "EtcdHealth": etcd_health,
@@ -361,4 +379,5 @@ EXPAND: dict[str, Callable[[Any, Query], Any]] = {
     "AvailablePackages": available_packages,
     "MajorProgress": major_progress,
     "UpgradeReport": upgrade_report,
+    "HostOrigins": host_origins,
 }

@@ -124,7 +124,7 @@ def test_etcd_with_a_member_outside_the_inventory(cluster: Cluster) -> None:
     names = ("", "node1", "node2", "old")
     members = [EtcdMember(id=f"{i}", name=name, peer_url="") for i, name in enumerate(names)]
     found = etcd(cluster, members=members)
-    assert "pgha-etcdctl member remove 3`" in found.hint
+    assert "`day2/remove.py --data leaving=old`" in found.hint
     expect(
         found,
         "failed", "node3 is not a member", "old is a member but not", "a member without a name",

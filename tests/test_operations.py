@@ -51,6 +51,12 @@ def test_every_operation_has_cases() -> None:
 WITHOUT_CASES = {
     "checks.report.print_report",
     "checks.run_checks",
+    "leaving.members.drop_slots",
+    "leaving.members.require_replica",
+    "leaving.remove.announce",
+    "leaving.remove.edit_inventory",
+    "leaving.remove.forget_hosts",
+    "leaving.remove.note_hosts",
     "monitoring.server.export_configuration",
     "record.save",
     "record.save_objects",

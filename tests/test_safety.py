@@ -1,7 +1,6 @@
 """Safety rules: examples, and properties of generated clusters."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import product
 
 import pytest
@@ -17,12 +16,10 @@ from pgha.safety import (
     leader,
     next_restart,
     plan_switchover,
-    require_described,
     require_healthy,
     switchover_candidate,
     would_lose_quorum,
 )
-from tests.refusals import in_form
 
 # --- etcd -------------------------------------------------------------------------------------
 
@@ -128,31 +125,6 @@ def replica(
 
 
 ALL = ("node1", "node2", "node3")
-
-DESCRIBED = {"node1": "10.0.0.11", "node2": "10.0.0.12"}
-
-
-@pytest.mark.parametrize(
-    ("member", "problem"),
-    [
-        (primary("node3"), "node3 is the primary, but is not in the group postgres"),
-        (replica("node3"), "node3 is a running replica, but is not in the group postgres"),
-        (replica("node3", state="stopped"), None),
-        (replace(primary("db2"), address="10.0.0.12"), None),
-    ],
-    ids=["primary", "replica", "removed", "renamed"],
-)
-def test_no_running_member_may_leave_the_inventory(
-    member: PatroniMember, problem: str | None
-) -> None:
-    members = [replica("node1"), member]
-    if problem is None:
-        require_described(members, DESCRIBED)
-        return
-    with pytest.raises(ClusterError) as caught:
-        require_described(members, DESCRIBED)
-    assert problem in in_form(caught.value).problem
-
 
 # situation: (members, within, expected step)
 STEPS: dict[str, tuple[list[PatroniMember], Sequence[str], tuple[str, str] | None]] = {

@@ -167,11 +167,6 @@ INVALID: dict[str, tuple[dict[str, Any], str, str]] = {
         "haproxy_virtual_ip cannot be '127.0.0.1'",
         "in the network of the HAProxy hosts",
     ),
-    "virtual_ip_with_one_haproxy_host": (
-        {"haproxy_virtual_ip": "10.0.0.30"},
-        "there is only one HAProxy host",
-        "Add another host",
-    ),
     "strict_without_a_replica": (
         {"groups": {"node2": ["etcd"], "node3": ["etcd"]}, "cluster_durability": "strict"},
         "node1 has no replica",

@@ -14,6 +14,7 @@ FLOORS = ("pgha", "facts", "chaos", "operations", "scripts")
 # These know the components, which must not know them: their packages would import each other.
 ABOVE_COMPONENTS = (
     "operations.checks",
+    "operations.leaving",
     "operations.restore",
     "operations.preflight",
     "operations.upgrade",

@@ -6,7 +6,7 @@ from typing import Any
 from facts.etcd import EtcdAlarms, EtcdHealth, EtcdMembers, EtcdStatus
 from operations.checks.result import CheckResult, result
 from operations.util.reading import read
-from pgha.cluster import ETCDCTL, Cluster, Node
+from pgha.cluster import Cluster, Node
 from pgha.safety import EtcdMember
 from pgha.secrets import Secrets
 
@@ -62,12 +62,12 @@ def evaluate(
         problems += ["could not read the alarms"] if alarms is None else []
     elif not alarms:  # a member with an active alarm reports itself as unhealthy
         problems.append(f"no quorum ({quorum} members)")
-    gone = [m.id for m in members or () if m.name not in ("", *names.values())]
+    gone = [m.name for m in members or () if m.name not in ("", *names.values())]
     hint = "Look at `systemctl status etcd` and `journalctl -u etcd` there."
     if "NOSPACE" in (alarms or ()):
         hint = 'See "etcd is full" in docs/troubleshooting.md.'
     elif gone:
-        hint = f"Run `sudo {ETCDCTL} member remove {gone[0]}` on an etcd host, or add it again."
+        hint = f"Add it to the inventory again, or run `day2/remove.py --data leaving={gone[0]}`."
     database = max((member["db_bytes"] for member in status), default=0)
     return result(
         f"{size} of {size} members healthy, leader {', '.join(leaders)}, quorum {quorum}, "

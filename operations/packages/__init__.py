@@ -10,7 +10,7 @@ from pyinfra.api.exceptions import ConnectError
 from facts.packages import AvailablePackages, HeldPackages, InstalledPackages
 from facts.together import Request
 from operations import Commands, operation, record
-from operations.packages import apt, diversions, dnf
+from operations.packages import apt, diversions, dnf, footprint
 from operations.util.reading import read
 from pgha import metrics
 from pgha.cluster import GROUPS, Node
@@ -36,6 +36,8 @@ OR_HINT = (
 
 def deploy(node: Node) -> None:
     names = needed(node)
+    installed = versions(node, node.name)
+    footprint.note(node=node, names=names, missing=[n for n in names if n not in installed])
     install(node=node, names=names)
     if node.platform.is_debian:
         diversions.divert(names=names)

@@ -23,6 +23,12 @@ READER_SCRIPT = "/usr/local/sbin/pgha-pgbackrest-reader"
 SOURCE_CONFIG = "/etc/pgha/pgbackrest-source.conf"
 SSH_CONFIG = "/etc/ssh/ssh_config.d/11-pgha-source.conf"
 KNOWN_HOSTS = "/etc/pgha/source_known_hosts"
+# The home directory is removed last: if this is interrupted, the next run repeats it.
+REMOVE_READERS = StringCommand(
+    f"rm -rf {HOME}/.ssh {READER_CONFIG} {READER_SCRIPT} &&"
+    f" {{ ! getent passwd {USER} >/dev/null ||"
+    f" {{ pkill -KILL -u {USER}; userdel {USER}; }}; }} && rm -rf {HOME}"
+)
 
 
 # --- on the repository host: access for other clusters ----------------------------------------
@@ -42,12 +48,7 @@ def allow_readers(node: Node, secrets: Secrets) -> Commands:
         if not files.read([], also=[HOME])["paths"]:
             host.noop("no other cluster may read the repository")
             return
-        # The home directory is removed last: if this is interrupted, the next run repeats it.
-        yield StringCommand(
-            f"rm -rf {HOME}/.ssh {READER_CONFIG} {READER_SCRIPT} &&"
-            f" {{ ! getent passwd {USER} >/dev/null ||"
-            f" {{ pkill -KILL -u {USER}; userdel {USER}; }}; }} && rm -rf {HOME}"
-        )
+        yield REMOVE_READERS
         return
     desired = _reader_files(node.cluster, secrets)
     changed = files.differing(desired, files.read(desired))

@@ -40,6 +40,7 @@ from operations.util.reading import read, read_together
 from pgha import ca_rotation, platforms, safety, versions
 from pgha.cluster import SSH_PORT, Node
 from pgha.errors import ClusterError
+from pgha.hosts import Host
 from pgha.platforms import Support
 from pgha.record import Record
 from pgha.secrets import Secrets
@@ -59,13 +60,13 @@ def node() -> Node:
 
 def _node() -> Node:
     if host.name not in _nodes:
-        _nodes[host.name] = _identify()
+        _nodes[host.name] = identify(run.cluster().host(host.name))
     return _nodes[host.name]
 
 
-def _identify() -> Node:
+def identify(this_host: Host) -> Node:
+    """Return a host as a node, also one that the cluster no longer has (ClusterError)."""
     cluster = run.cluster()
-    this_host = cluster.host(host.name)
     name, address = this_host.name, this_host.address
     info = read(HostIdentity, on=name, _sudo=False)
     if info is None:

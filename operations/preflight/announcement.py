@@ -21,7 +21,8 @@ from pgha.settings.types import Effect
 
 def announce(node: Node) -> None:
     """Print the plan when preflight has passed on all hosts of this run."""
-    if applied.keys() < set(run.active_hosts()) or node.name != [*applied][-1]:
+    hosts = {member.name for member in node.cluster.hosts}.intersection(run.active_hosts())
+    if applied.keys() < hosts or node.name != [*applied][-1]:
         return
     later = run.options().restarts == "later"
     records = {m.name: applied[m.name] for m in node.cluster.hosts if m.name in applied}

@@ -5,19 +5,18 @@ from dataclasses import replace
 from typing import Any
 
 from facts.host import HostHardware
-from facts.patroni import PatroniCluster
 from facts.record import HostRecord
 from facts.together import Request
 from operations import run
 from operations.pgbackrest.hosts import SERVER_UNIT
+from operations.preflight import membership
 from operations.ssh_trust import SSH_CONFIG
 from operations.util import files
 from operations.util.reading import read, read_if_up
 from pgha import record
-from pgha.cluster import Cluster, Node
+from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.record import MOVE_HINT, Record
-from pgha.safety import require_described
 from pgha.secrets import Secrets
 from pgha.sizing import Hardware, settled, smallest
 from pgha.tls import DIRECTORY
@@ -40,7 +39,7 @@ def refuse(node: Node, secrets: Secrets, own: Record) -> None:
         _refuse_new_name(node, own)
         _refuse_several_moves(node, own)
     if run.first_of(node.cluster.hosts) and run.options().phases != "certificates":
-        _refuse_missing_members(node.cluster)
+        membership.refuse_missing(node)
     # A new host has no record, but has to fit the others.
     known = own if own.settings else record_of_another_host(node)
     record.check(known, record.declared(node.cluster, node.host, secrets))
@@ -83,15 +82,6 @@ def _refuse_several_moves(node: Node, own: Record) -> None:
                 f"{' and '.join(sorted([node.name, member.name]))} have new addresses",
                 f"Deploy after each new address. If all have changed, {MOVE_HINT}.",
             )
-
-
-def _refuse_missing_members(cluster: Cluster) -> None:
-    """Refuse an inventory that lacks a running member, also in a run without database hosts."""
-    for member in cluster.postgres_members:
-        running = read_if_up(PatroniCluster, member.name, url=cluster.rest_url(member))
-        if running:
-            require_described(running, {m.name: m.address for m in cluster.postgres_members})
-            return
 
 
 def refuse_partial_repositories(node: Node, own: Record) -> None:

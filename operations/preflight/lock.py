@@ -8,6 +8,7 @@ import getpass
 import os
 import socket
 import time
+from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from pyinfra import host, logger
@@ -20,6 +21,7 @@ from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.run_state import once
 from pgha.errors import ClusterError
+from pgha.hosts import Host
 
 # Describes the run that holds the lock. Runs that it starts, such as the switchover of a drill,
 # inherit the variable and so the lock.
@@ -34,14 +36,17 @@ _locked: set[str] = set()
 
 @once
 @report_errors()
-def take() -> None:
-    """Take the lock for this run, or refuse to go on if another run holds it."""
+def take(leaving: Sequence[Host] = ()) -> None:
+    """Take the lock for this run, or refuse to go on if another run holds it.
+
+    + leaving: further hosts to lock. For a run with the old inventory, they may be the majority.
+    """
     if run.is_preview():
         return
     this_run = os.environ.setdefault(VARIABLE, _describe())
     active, members = run.active_hosts(), run.cluster().etcd_members
-    missing = len(members) // 2 + 1
-    for member in sorted(members, key=lambda member: member.name not in active):
+    missing = len(leaving) + len(members) // 2 + 1
+    for member in (*leaving, *sorted(members, key=lambda member: member.name not in active)):
         try:
             holder = read(LockHolder, on=member.name, fresh=True, run=this_run) if missing else ""
         except ConnectError:

@@ -1,6 +1,7 @@
 """What the operations of a deploy read of a host, whatever its state."""
 
-from facts.etcd import EtcdAuthEnabled, EtcdUserNames, EtcdVotes
+from facts.etcd import EtcdAuthEnabled, EtcdMembers, EtcdUserNames, EtcdVotes
+from facts.membership import ConfiguredHosts
 from facts.network import InterfaceOf
 from facts.packages import DivertedFiles
 from facts.patroni import PatroniCluster, PatroniConfig, PatroniStatus
@@ -48,6 +49,7 @@ def _of_etcd(node: Node) -> list[Request]:
         requests += [
             (EtcdAuthEnabled, {**endpoints, "member": node.name}),
             (EtcdUserNames, endpoints),
+            (EtcdMembers, endpoints),
         ]
     return requests
 
@@ -69,5 +71,6 @@ def _of_postgresql(node: Node) -> list[Request]:
             (PatroniConfig, rest_api),
             (PatroniStatus, {"urls": cluster.rest_urls}),
             (RestartParameters, server),
+            (ConfiguredHosts, {}),
         ]
     return requests

@@ -19,6 +19,7 @@ OF_SCRIPTS = {
     "day2/drift.py": DEPLOY,
     "day2/drill.py": ("fault", "confirm"),
     "day2/reboot.py": ("reboot_host", "max_transaction_seconds"),
+    "day2/remove.py": ("leaving", "leaving_group"),
     "day2/restore.py": ("target", "repository", "confirm"),
     "day2/restore_table.py": ("target", "repository", "tables", "database", "load"),
     "day2/restore_undo.py": ("target", "confirm"),
@@ -109,6 +110,11 @@ class Options(Component, prefix=""):
         ge=1,
         title="Refuse to start while a transaction is older than this; by default, 60.",
         description="a number of seconds, 1 or more",
+    )
+    # Leaving.
+    leaving: str | None = Field(None, description="names of hosts, separated by commas")
+    leaving_group: Literal["postgres", "etcd", "haproxy"] | None = Field(
+        None, description="postgres, etcd or haproxy"
     )
     # Restores.
     target: str | None = Field(None, description="a recovery target, as in day2/restore.py")

@@ -3,4 +3,16 @@
 from pgha_cli.command_line import pgha
 from pgha_cli.commands import deploying, looking, operating, restoring, secrets, upgrading
 
-__all__ = ["deploying", "looking", "operating", "pgha", "restoring", "secrets", "upgrading"]
+# isort: split
+from pgha_cli.commands import leaving
+
+__all__ = [
+    "deploying",
+    "leaving",
+    "looking",
+    "operating",
+    "pgha",
+    "restoring",
+    "secrets",
+    "upgrading",
+]

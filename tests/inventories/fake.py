@@ -304,6 +304,7 @@ def _outputs(name):
     usual = {
         "os-release": f"{_os_release}\npgha_sudo=yes\npgha_addresses=127.0.0.1,{_ADDRESSES[name]},",
         "PG_VERSION": _data(),
+        "footprint.json 2>": "end",
         "if [ -e /etc/pgha/ca.crt ]": "end",
         _re.compile("read_units *\n"): "end",
         **{

@@ -1,0 +1,29 @@
+"""Remove hosts from a cluster, or the cluster from its hosts."""
+
+from collections.abc import Sequence
+
+import click
+
+from pgha.removal import GROUPS
+from pgha_cli.command_line import command, host, run
+
+HEADING = "Shrink and leave"
+
+
+@command(HEADING)
+@click.argument("names", metavar="HOST...", nargs=-1, required=True)
+@click.option("--from", "group", type=click.Choice(GROUPS), help="Only from this group.")
+@click.option("-y", "--yes", is_flag=True, help="Do not ask.")
+def remove(names: Sequence[str], group: str | None, yes: bool) -> None:
+    """Remove hosts from the running cluster, also lost ones.
+
+    It moves the primary away first, and deletes the data and the software on these hosts. It prints
+    what it will do, and asks.
+
+    \b
+        pgha remove node4
+        pgha remove node4 node5
+        pgha remove node3 --from postgres
+    """
+    leaving = ",".join(host(name) for each in names for name in each.split(","))
+    run("day2/remove.py", {"leaving": leaving, "leaving_group": group}, confirms=not yes)

@@ -1,0 +1,5 @@
+arguments:
+  parts: [monitoring, haproxy, pgbackrest, postgres, etcd, host]
+facts:
+  MatchingPaths: []
+noop: there are none

@@ -1,0 +1,5 @@
+arguments:
+  parts: [haproxy]
+facts:
+  MatchingPaths: []
+noop: already stopped

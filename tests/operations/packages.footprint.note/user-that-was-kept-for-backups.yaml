@@ -1,0 +1,14 @@
+host: pgbackrest
+arguments:
+  names: [pgbackrest]
+  missing: [pgbackrest]
+facts:
+  FilesAndUnits: {paths: none}
+  HostOrigins:
+    accounts: [postgres]
+    kept: true
+commands:
+- command: write /etc/pgha/footprint.json root:root 644
+  stdin: '{"accounts": ["postgres", "etcd", "haproxy", "pgbouncer", "prometheus", "polkitd", "ssl-cert"], "enabled": [], "packages": ["ca-certificates", "pgbackrest", "postgresql-common"]}
+
+    '
