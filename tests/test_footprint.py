@@ -13,6 +13,7 @@ from facts.footprint import MatchingPaths
 from facts.foreign import HEADER
 from operations import firewall, haproxy
 from operations.leaving import services, traces
+from operations.leaving.backups import MOVE
 from operations.leaving.software import LEFT_BY
 from operations.monitoring.server import ALERTMANAGER_CONFIG
 from operations.pgbackrest.clones import HOME
@@ -77,6 +78,17 @@ def test_only_this_servers_part_of_a_tablespace_is_deleted(tmp_path: Path) -> No
     subprocess.run(["sh", "-c", services.EMPTY, f"{tmp_path}/data/"], check=True)
     left = sorted(str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*"))
     assert left == ["data", "far", "far/PG_17_202406281", "other", "other/file"]
+
+
+def test_only_this_clusters_backups_are_set_aside(tmp_path: Path) -> None:
+    for name in ("archive/shop", "backup/shop", "backup/other"):
+        (tmp_path / name).mkdir(parents=True)
+    subprocess.run(["sh", "-c", MOVE, "sh", "shop", "old", f"{tmp_path}/"], check=True)
+    left = sorted(str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*"))
+    assert left == [
+        "backup", "backup/other", "old", "old/archive", "old/archive/shop", "old/backup",
+        "old/backup/shop",
+    ]  # fmt: skip
 
 
 def test_the_files_of_a_deploy_name_the_other_hosts(

@@ -51,6 +51,9 @@ def test_every_operation_has_cases() -> None:
 WITHOUT_CASES = {
     "checks.report.print_report",
     "checks.run_checks",
+    "leaving.backups.set_aside",
+    "leaving.destroy.confirm",
+    "leaving.destroy.finish",
     "leaving.members.drop_slots",
     "leaving.members.require_replica",
     "leaving.remove.announce",

@@ -1,6 +1,7 @@
 """Ask for confirmation before an action that cannot be undone."""
 
 from collections.abc import Sequence
+from shlex import quote
 
 import click
 
@@ -9,23 +10,28 @@ from operations.util.errors import report_errors
 from operations.util.screen import ask, terminal
 from pgha.errors import ClusterError
 
+NAME = "Type the cluster's name to continue ({}):"
+
 
 @report_errors()
-def require_confirmation(cluster_name: str, lines: Sequence[str]) -> None:
+def require_confirmation(cluster_name: str, lines: Sequence[str], more: str = "") -> None:
     """Print what will happen, and refuse to go on unless the user confirms the cluster's name.
 
     The user types it at the prompt, or gives it as `--data confirm=<name>`. `-y` is not enough, and
     `--dry` needs no confirmation.
+
+    + more: what has to follow the name, such as " and its backups"
     """
     for line in lines:
         click.echo(line, file=terminal())
     if run.is_preview():
         return
-    answer = run.options().confirm
+    answer, expected = run.options().confirm, cluster_name + more
+    what = f'"{expected}"' if more else "its name"
     if answer is None:
-        answer = ask(f"Type the cluster's name to continue ({cluster_name}):")
-    if str(answer) != cluster_name:
+        answer = ask(f"Type {what} to continue:" if more else NAME.format(cluster_name))
+    if str(answer) != expected:
         raise ClusterError(
             f"cluster {cluster_name} was not confirmed, so nothing was changed",
-            f"Type its name when asked, or add --data confirm={cluster_name}. -y is not enough.",
+            f"Type {what} when asked, or add --data confirm={quote(expected)}. -y is not enough.",
         )

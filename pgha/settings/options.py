@@ -16,6 +16,7 @@ OF_SCRIPTS = {
     "deploy.py": DEPLOY,
     "day2/client_certificate.py": ("role",),
     "day2/clone.py": ("target", "confirm"),
+    "day2/destroy.py": ("delete_backups", "confirm"),
     "day2/drift.py": DEPLOY,
     "day2/drill.py": ("fault", "confirm"),
     "day2/reboot.py": ("reboot_host", "max_transaction_seconds"),
@@ -115,6 +116,11 @@ class Options(Component, prefix=""):
     leaving: str | None = Field(None, description="names of hosts, separated by commas")
     leaving_group: Literal["postgres", "etcd", "haproxy"] | None = Field(
         None, description="postgres, etcd or haproxy"
+    )
+    delete_backups: Literal["yes"] | None = Field(
+        None,
+        title='Also delete all backups. Confirm this with "NAME and its backups".',
+        description="yes, or leave it out",
     )
     # Restores.
     target: str | None = Field(None, description="a recovery target, as in day2/restore.py")

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import click
 
 from pgha.removal import GROUPS
-from pgha_cli.command_line import command, host, run
+from pgha_cli.command_line import command, host, options, run
 
 HEADING = "Shrink and leave"
 
@@ -27,3 +27,18 @@ def remove(names: Sequence[str], group: str | None, yes: bool) -> None:
     """
     leaving = ",".join(host(name) for each in names for name in each.split(","))
     run("day2/remove.py", {"leaving": leaving, "leaving_group": group}, confirms=not yes)
+
+
+@command(HEADING)
+@options("delete_backups", "confirm")
+@click.option("--exclude", multiple=True, metavar="HOST", help="Without this host, which is lost.")
+def destroy(exclude: Sequence[str], **data: str | None) -> None:
+    """Remove the cluster from all its hosts, with its data.
+
+    It prints what it will delete, and asks for the cluster's name. The backups stay.
+
+    \b
+        pgha destroy
+        pgha destroy --delete-backups
+    """
+    run("day2/destroy.py", data, *(f"--exclude={host(name)}" for name in exclude))

@@ -1,0 +1,15 @@
+host: pgbackrest
+cluster:
+  pgbackrest_repositories:
+  - {name: offsite, type: s3, bucket: backups, endpoint: s3.example.net, region: eu, path: /pgha, retention_days: 60,
+    full_schedule: 'Sun 05:00', incr_schedule: hourly}
+facts:
+  MatchingPaths:
+    in turn:
+    - [/etc/pgbackrest.conf]
+    - [/data/pgbackrest/archive/pgha, /data/pgbackrest/backup/pgha]
+commands:
+- cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stop --force
+- cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha --repo=2 --force stanza-delete
+- cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha start
+- for path in /data/pgbackrest/archive/pgha /data/pgbackrest/backup/pgha ; do rm -rf "$path" || exit 1; done && for path in /data/pgbackrest/archive /data/pgbackrest/backup /data/pgbackrest ; do rmdir "$path" 2>/dev/null || true; done

@@ -1,0 +1,3 @@
+facts:
+  MatchingPaths: []
+noop: this is no replica
