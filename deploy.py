@@ -42,7 +42,7 @@ if run.begin_phase("system"):
     system.deploy(node)
 if run.begin_phase("firewall"):
     firewall.deploy(node)
-if run.begin_phase("ssh_trust") and node.uses_pgbackrest:
+if run.begin_phase("ssh_trust") and node.host.has_backup_peers:
     ssh_trust.deploy(node)
 for secrets in host.loop(steps):  # only a new CA takes more than one step
     save_secrets(node, secrets)

@@ -63,7 +63,23 @@ def _lines(cluster: Cluster) -> list[str]:
         *_endpoints(cluster),
         "",
         f"Last backup: {last_backup(cluster)}",
+        *what_is_missing(cluster),
     ]
+
+
+def what_is_missing(cluster: Cluster) -> list[str]:
+    """Return what a cluster with a single database host cannot do."""
+    member, *others = cluster.postgres_members
+    if others:
+        return []
+    rows = [
+        ("no failover", f"while {member.name} is down or restarts, so is the database"),
+        ("no replica", "if its disk is lost, so are the commits that are not archived yet"),
+    ]
+    if member.is_repository and len(cluster.pgbackrest.all_repositories) == 1:
+        rows.append(("no backup elsewhere", f"if {member.name} is lost, so are all backups"))
+    hint = '  See "Start with one host" in docs/growing.md.'
+    return ["", "This cluster is not highly available", *_table(rows), hint]
 
 
 def _next_step() -> list[str]:

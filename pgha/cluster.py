@@ -71,7 +71,8 @@ class Cluster(Settings):
 
     def backup_peers(self, host: Host) -> tuple[Host, ...]:
         """Return the hosts that pgBackRest on `host` connects to, and accepts connections from."""
-        return self.postgres_members if host.is_repository else (self.repository,)
+        peers = self.postgres_members if host.is_repository else (self.repository,)
+        return tuple(peer for peer in peers if peer != host)
 
     @property
     def stanza(self) -> str:
@@ -181,7 +182,7 @@ class Cluster(Settings):
             names = unique(dns, proxies, self.tls.client_names)
             reached_at = unique(addresses, self.client_addresses)
             identities.append(ServiceIdentity("postgres", host.name, names, reached_at))
-        if self.pgbackrest.transport == "tls" and (host.is_postgres or host.is_repository):
+        if self.pgbackrest.transport == "tls" and host.has_backup_peers:
             identities.append(ServiceIdentity("pgbackrest", host.name, dns, addresses))
         if host.is_haproxy:
             virtual_ip = (self.haproxy.virtual_ip,) if self.haproxy.virtual_ip else ()
@@ -228,7 +229,7 @@ class Cluster(Settings):
                 ),
                 FirewallRule(self.postgresql.port, "PostgreSQL", clients),
             ]
-        if self.pgbackrest.transport == "tls" and (host.is_postgres or host.is_repository):
+        if self.pgbackrest.transport == "tls" and host.has_backup_peers:
             peers = cidrs(self.backup_peers(host))
             rules.append(FirewallRule(self.pgbackrest.tls_port, "pgBackRest", peers))
         if host.is_haproxy:

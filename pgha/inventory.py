@@ -84,10 +84,11 @@ def _check_groups(members: tuple[Host, ...]) -> None:
         raise ClusterError(
             f"the group pgbackrest has {len(repositories)} hosts", "Use one repository host."
         )
-    if repositories[0].is_postgres:
+    if repositories[0].is_postgres and sum(member.is_postgres for member in members) > 1:
         raise ClusterError(
             f"{repositories[0].name} is in the groups postgres and pgbackrest",
-            "Use a separate repository host. Otherwise backups could be lost with the database.",
+            "Use a separate repository host. Otherwise backups could be lost with the database."
+            " Only a single database host may keep its own backups.",
         )
 
 

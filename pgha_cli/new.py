@@ -48,7 +48,11 @@ def create(folder: Path, given: Mapping[str, str | None], asks: bool) -> list[Pa
         )
     if any((folder / target).exists() for target in TARGETS):
         raise ClusterError(f"{folder} has a cluster already", "Choose another name, or edit it.")
-    answers = {key: _answer(key, given.get(key), asks) for key in QUESTIONS}
+    answers, examples = dict[str, Any](), EXAMPLES
+    for key in QUESTIONS:
+        answers[key] = _answer(key, given.get(key), examples[key], asks)
+        if len(hosts := answers["database"]) == 1:  # by default, this host runs everything
+            examples = EXAMPLES | {"haproxy": hosts, "backup": hosts[0]}
     written = []
     for target, template in TARGETS.items():
         path = folder / target
@@ -58,9 +62,8 @@ def create(folder: Path, given: Mapping[str, str | None], asks: bool) -> list[Pa
     return written
 
 
-def _answer(key: str, given: str | None, asks: bool) -> Any:
+def _answer(key: str, given: str | None, example: Any, asks: bool) -> Any:
     """Return what an option has given, what the user types, or the example."""
-    example = EXAMPLES[key]
     if given is None and asks:
         default = " ".join(example) if isinstance(example, list) else example
         given = click.prompt(QUESTIONS[key], default=default, err=True)

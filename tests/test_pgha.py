@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from operations.util.screen import in_own_terms
+from pgha import user_files
 from pgha.settings.options import OF_SCRIPTS, Options
 from tests.clusters import ROOT
 
@@ -116,6 +117,12 @@ def test_a_new_folder_is_a_cluster(home: Home) -> None:
     assert '["10.1.0.0/16", "192.168.1.7"]' in settings
     assert "secrets" in (home.path / "shop" / ".gitignore").read_text()
     assert "has a cluster already" in home.refused("new", "shop")
+
+
+def test_a_single_database_host_runs_everything(home: Home) -> None:
+    assert home.pgha("new", "staging", "--database", "10.1.0.1").returncode == 0
+    hosts = user_files.hosts(home.path / "staging" / "inventory.py")
+    assert {name for name, _ in hosts} == {"staging-node1"}
 
 
 @pytest.mark.parametrize(

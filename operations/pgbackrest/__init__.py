@@ -1,7 +1,7 @@
 """pgBackRest: WAL archiving, scheduled backups and their checks, and clones."""
 
 from operations import selinux, ssh_trust
-from operations.pgbackrest import clones, hosts, repositories, restore_test
+from operations.pgbackrest import clones, former, hosts, repositories, restore_test
 from pgha.cluster import Node
 from pgha.secrets import Secrets
 
@@ -13,7 +13,9 @@ def configure(node: Node, secrets: Secrets) -> None:
         directories = repositories.local_directories(node.cluster)
         selinux.label(node.platform, dict.fromkeys(directories, selinux.DATABASE))
     else:
-        hosts.configure_database_host(node=node)
+        former.retire(node=node)
+    if node.is_postgres:
+        hosts.configure_database_host(node=node, secrets=secrets)
     if node.cluster.pgbackrest.transport == "tls":  # its configuration is in place now
         ssh_trust.revoke(node=node)
     if node.name == clones.reading_host(node.cluster).name:

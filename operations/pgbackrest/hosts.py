@@ -32,7 +32,7 @@ TEST_REPOSITORIES = "/usr/local/bin/pgha-test-repositories"
 
 
 @operation("Configure WAL archiving")
-def configure_database_host(node: Node) -> Commands:
+def configure_database_host(node: Node, secrets: Secrets) -> Commands:
     """Configure WAL archiving, and the scripts that read WAL and replicas from the repository."""
     cluster = node.cluster
     archive_get = files.render(
@@ -50,19 +50,17 @@ def configure_database_host(node: Node) -> Commands:
         curl=PATRONI_CURL,
         rest_url=cluster.rest_url(node.host),
     )
-    config = _render(
-        DATABASE_CONF, node, numbers=[*repositories.by_number(cluster)], spool=SPOOL, lock=""
-    )
+    config = _database_config(node, secrets, [*repositories.by_number(cluster)], SPOOL)
     desired: list[File | Directory] = [
         _directory(SPOOL),
         _directory("/var/log/pgbackrest"),
-        _config_file(config),
+        *([] if node.is_repository else [_config_file(config)]),  # that one has these options, too
         File(ARCHIVE_GET, archive_get, mode="755"),
         File(CREATE_REPLICA, create_replica, mode="755"),
-        *_archive_command(node),
-        *_server_unit(cluster),
+        *_archive_command(node, secrets),
+        *_server_unit(node),
     ]
-    current = files.read(desired, _server_names(cluster), also=[SERVER_UNIT])
+    current = files.read(desired, _server_names(node), also=[SERVER_UNIT])
     changed = files.differing(desired, current)
     commands = [*files.write(changed), *_update_server(node, current, changed)]
     if not commands:
@@ -86,6 +84,7 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
         "pgbackrest/repository.conf.j2",
         node,
         repositories=repositories.options_by_number(cluster, secrets),
+        spool=SPOOL,
     )
     desired: list[File | Directory] = [
         *(_directory(path) for path in repositories.local_directories(cluster)),
@@ -97,10 +96,10 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
         # The test needs the keys. If it fails, no unit of a new repository is left behind.
         replace(_config_file(config), check=f"{TEST_REPOSITORIES} {{}}"),
         *backup_units,
-        *_server_unit(cluster),
+        *_server_unit(node),
     ]
     obsolete = [f"{UNITS}/{timer}" for timer in repositories.unscheduled_timers(cluster)]
-    current = files.read(desired, [*timers, *_server_names(cluster)], also=[SERVER_UNIT, *obsolete])
+    current = files.read(desired, [*timers, *_server_names(node)], also=[SERVER_UNIT, *obsolete])
     repositories.require_mounted(cluster, current)
     changed = files.differing(desired, current)
     commands = [*_update_server(node, current, changed)]
@@ -187,16 +186,25 @@ def pgbackrest_command(cluster: Cluster, arguments: str) -> StringCommand:
     )
 
 
-def _archive_command(node: Node) -> list[File | Directory]:
+def _database_config(
+    node: Node, secrets: Secrets, numbers: list[int], spool: str, lock: str = ""
+) -> str:
+    """Return how PostgreSQL reaches some repositories: directly, if this host has them."""
+    own = repositories.options_by_number(node.cluster, secrets) if node.is_repository else {}
+    return _render(DATABASE_CONF, node, numbers=numbers, own=own, spool=spool, lock=lock)
+
+
+def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
     """Return the archive_command's files: a queue for each repository if there are several."""
     desired: list[File | Directory] = []
     numbered = repositories.by_number(node.cluster)
     for number, repository in numbered.items() if len(numbered) > 1 else ():
         # Named after the repository: its number may change while segments are queued.
         spool, lock = f"{SPOOL}/{repository.name}", f"{SOCKET_DIR}/pgbackrest-{repository.name}"
-        config = _render(DATABASE_CONF, node, numbers=[number], spool=spool, lock=lock)
+        config = _database_config(node, secrets, [number], spool, lock)
         path = f"{PUSH_CONFIG}-{repository.name}.conf"
-        desired += [_directory(spool), File(path, config, "postgres", "postgres", "640")]
+        mode = "600" if node.is_repository else "640"  # see _config_file
+        desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
     configs = [item.path for item in desired if isinstance(item, File)]
     script = files.render(
         "pgbackrest/pgha-pgbackrest-push.j2",
@@ -208,22 +216,23 @@ def _archive_command(node: Node) -> list[File | Directory]:
     return [*desired, File(ARCHIVE_PUSH, script, mode="755")]
 
 
-def _server_unit(cluster: Cluster) -> list[File]:
-    """Return the unit of pgBackRest's server, which only the transport TLS needs."""
-    if cluster.pgbackrest.transport != "tls":
+def _server_unit(node: Node) -> list[File]:
+    if not _server_names(node):
         return []
     return [File(SERVER_UNIT, files.render("pgbackrest/server.service.j2"))]
 
 
-def _server_names(cluster: Cluster) -> list[str]:
-    return [SERVER] if cluster.pgbackrest.transport == "tls" else []
+def _server_names(node: Node) -> list[str]:
+    """Return the unit of pgBackRest's server, which only the transport TLS needs."""
+    is_needed = node.cluster.pgbackrest.transport == "tls" and node.host.has_backup_peers
+    return [SERVER] if is_needed else []
 
 
 def _update_server(
     node: Node, current: ComponentState, changed: Sequence[File | Directory]
 ) -> Commands:
     """Restart pgBackRest's server if its files have changed; remove it if SSH is the transport."""
-    if node.cluster.pgbackrest.transport != "tls":
+    if not _server_names(node):
         if SERVER_UNIT in current["paths"]:
             # The unit file is removed last: if this is interrupted, the next run repeats it.
             directory = QuoteString(ServiceIdentity("pgbackrest", node.name).directory)

@@ -61,7 +61,7 @@ def refuse(node: Node, foreign: Foreign) -> None:
             f"the home directory of the user postgres on {node.name} is {home}, not {expected}",
             f"{ELSEWHERE}, or run `usermod --home {expected} postgres` there.",
         )
-    is_over_ssh = node.uses_pgbackrest and node.cluster.pgbackrest.transport == "ssh"
+    is_over_ssh = node.host.has_backup_peers and node.cluster.pgbackrest.transport == "ssh"
     if is_over_ssh and shell.endswith(("/nologin", "/false")):
         raise ClusterError(
             f"the user postgres on {node.name} has the shell {shell}, so no SSH login is possible",

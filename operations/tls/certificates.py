@@ -119,12 +119,18 @@ def publish_expiry(node: Node) -> Commands:
         if certificate := certificates[identity.directory]["certificate"]:
             end = end_of(certificate).timestamp()
             lines.append(f'{name}{{service="{identity.service}"}} {end:.0f}')
-    # On the repository host, checks of the backups write to the same directory.
-    owner = "postgres" if node.is_repository else "root"
-    directory = Directory(node.cluster.pgbackrest.metrics_path, owner, owner)
-    path = f"{directory.path}/pgha_certificates.prom"
-    metrics = File(path, "\n".join(lines) + "\n", owner, owner)
-    yield from files.update([directory, metrics], "already published")
+
+    def owned_by(owner: str) -> list[File | Directory]:
+        metrics = File(f"{folder}/pgha_certificates.prom", "\n".join(lines) + "\n", owner, owner)
+        return [Directory(folder, owner, owner), metrics]
+
+    # On the repository host, also a former one, checks of the backups write to the same directory.
+    folder = node.cluster.pgbackrest.metrics_path
+    desired = owned_by("postgres" if node.is_repository else "root")
+    current = files.read(desired)["paths"].get(folder)
+    if current and current["user"] == "postgres":
+        desired = owned_by("postgres")
+    yield from files.update(desired, "already published")
 
 
 def stale_ports(node: Node, identity: ServiceIdentity) -> list[int]:

@@ -27,6 +27,7 @@ def new(folder: Path, **given: str | None) -> None:
 
     \b
         pgha new shop
+        pgha new staging --database 10.0.0.11
         pgha new shop --database 10.0.0.11,10.0.0.12,10.0.0.13 --haproxy 10.0.0.31 \\
             --backup 10.0.0.41 --clients 10.0.0.0/8 --user deploy
     """
