@@ -1,0 +1,296 @@
+"""The life of a cluster: it starts on one host, grows to five, shrinks, and is destroyed.
+
+Each test continues with the cluster that the one before has left. They need PGHA_NODES=5.
+"""
+
+import re
+from collections.abc import Iterator
+
+import pytest
+
+from tests.e2e import deadlines
+from tests.e2e import testbed as bed
+from tests.e2e.documentation import printed
+from tests.e2e.folder import Folder, writing
+
+pytestmark = pytest.mark.long
+
+PROXIES = {"haproxy": "haproxy haproxy2", "pgbackrest": "pgbackrest"}
+# What a host has, except for logs, caches, and the state of systemd and the package manager.
+SURVEY = """
+{ dpkg-query -W -f '${Package}\\n' || rpm -qa --qf '%{NAME}\\n'; } 2>/dev/null | sed 's/^/package /'
+dpkg-divert --list; apt-mark showhold
+cut -d : -f 1 /etc/passwd | sed 's/^/user /'; cut -d : -f 1 /etc/group | sed 's/^/group /'
+systemctl list-unit-files --no-legend | awk '$2 != "transient" { print "unit", $1, $2 }'
+systemctl list-units --failed --no-legend
+ss -Hlnt | awk '$4 !~ /^127.0.0.11:/ { print "port", $4 }'; ip -o -4 address | awk '{ print $4 }'
+find /etc /usr/local /data /root /var/lib /var/spool /var/log /run/pgha* 2>/dev/null | grep -vE \\
+  '^/var/(lib/(apt|dpkg|systemd|ucf|rpm|dnf)|log/(apt|journal|dpkg|alternatives|dnf|hawkey))'
+"""
+
+
+def survey(host: str) -> set[str]:
+    return {*bed.on(host, SURVEY, check=False).splitlines()}
+
+
+@pytest.fixture(scope="module")
+def bare() -> dict[str, set[str]]:
+    """What each host has before the first deploy."""
+    assert len(bed.NODES) == 5, "run `make test-lifecycle`"
+    bed.testbed("down")
+    bed.testbed("up", "--hardened")
+    return {host: survey(host) for host in bed.HOSTS}
+
+
+@pytest.fixture(scope="module")
+def folder(bare: object, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Folder]:
+    cluster = Folder(tmp_path_factory.mktemp("clusters") / "pgha")
+    cluster.create(f"haproxy_virtual_ip = '{bed.VIRTUAL_IP}'")
+    yield cluster
+    print(cluster.inventory.read_text())
+
+
+def changes(bare: dict[str, set[str]], host: str) -> list[str]:
+    """Return what a host has gained or lost since before the first deploy."""
+    return sorted(survey(host) ^ bare[host])
+
+
+def etcd_members(host: str) -> list[str]:
+    """Return the names of etcd's members, all of which have a vote."""
+    rows = [row.split(", ") for row in bed.on(host, f"{bed.ETCDCTL} member list").splitlines()]
+    assert {row[-1] for row in rows} == {"false"}, "a learner is left"
+    return sorted(row[2] for row in rows)
+
+
+def require_settled(folder: Folder) -> None:
+    """Require that all checks pass, and that a deploy changes nothing."""
+    bed.wait_until("all checks", lambda: folder.shell("pgha check").returncode == 0, 120)
+    assert "This deploy changed nothing." in folder.run("pgha deploy")
+
+
+def require_forgotten(folder: Folder, host: str, *staying: str) -> None:
+    """Require that no firewall, login rule or slot of the hosts that stay is for a host."""
+    files = "/etc/firewalld /etc/patroni /etc/haproxy /etc/pgha /etc/pgbackrest.conf /data/pgdata"
+    for name in staying:
+        mentions = f"grep -rIlw {bed.HOSTS[host].address} {files} ~postgres/.ssh"
+        found = bed.on(name, f"{mentions} --exclude='*.backup' --exclude='*.old'", check=False)
+        assert found == "", name
+        if name in bed.NODES:
+            assert host not in bed.sql(name, "SELECT slot_name FROM pg_replication_slots").split()
+
+
+# --- one host ---------------------------------------------------------------------------------
+
+
+def test_one_host_has_a_database_a_pooler_and_backups(folder: Folder) -> None:
+    only = "_nodes[:1]"
+    folder.describe(["node1"], haproxy=only, pgbackrest=only, monitoring=only)
+    folder.run("pgha deploy")
+    status = folder.run("pgha status")
+    assert "This cluster is not highly available" in status
+    assert "if node1 is lost, so are all backups" in status
+    assert "Last backup: full" in status
+    with writing(folder, bed.VIRTUAL_IP) as writes:
+        require_settled(folder)
+    assert writes.errors == []
+    assert "no replica can take over" in folder.refused("pgha switchover")
+    assert "it is the repository host" in folder.refused("pgha remove node1 -y")
+
+
+def test_one_host_is_restored(folder: Folder) -> None:
+    folder.sql("CREATE TABLE orders AS SELECT 7 AS id")
+    before = folder.sql("SELECT clock_timestamp()")
+    folder.sql("DROP TABLE orders")
+    folder.run(f'pgha restore "{before}" --confirm pgha')
+    assert folder.sql("SELECT id FROM orders") == "7"
+
+
+# --- growing ----------------------------------------------------------------------------------
+
+
+def test_a_deploy_grows_one_host_to_three(folder: Folder) -> None:
+    proxies = "_nodes[:1] + _nodes[1:2]"
+    folder.describe(
+        bed.NODES[:3], haproxy=proxies, pgbackrest="pgbackrest", monitoring="pgbackrest"
+    )
+    broken = "/etc/systemd/system/etcd.service.d/broken.conf"
+    bed.on("node2", f"install -D /dev/stdin {broken}", stdin="[Service]\nExecStartPre=false\n")
+    with writing(folder, bed.VIRTUAL_IP) as writes:
+        folder.kill_when(
+            lambda: bed.on("node2", "systemctl show -P NRestarts etcd") not in ("", "0"), "deploy"
+        )
+        bed.on("node1", f"{bed.ETCDCTL} endpoint health")  # although the second member is down
+        bed.on("node2", f"rm {broken} && systemctl daemon-reload && systemctl restart etcd")
+        folder.run("pgha deploy")
+    assert writes.errors == []
+    assert etcd_members("node1") == ["node1", "node2", "node3"]
+    assert bed.on("node1", "systemctl list-timers --no-legend 'pgbackrest*' 'pgha*'") == ""
+    bed.on("node1", "test -e /data/pgbackrest/backup/pgha/latest")
+    assert "not highly available" not in folder.run("pgha status")
+    require_settled(folder)
+
+
+def test_haproxy_moves_to_hosts_of_its_own(folder: Folder) -> None:
+    folder.describe(bed.NODES[:3], **PROXIES)
+    command = "pgha remove node1,node2 --from haproxy"
+    assert f"`{command}`" in folder.refused("pgha deploy")
+    assert "cannot remove the last HAProxy host" in folder.refused(f"{command} -y")
+    folder.inventory.write_text(f"{folder.inventory.read_text()}haproxy += _nodes[:2]\n")
+    folder.run("pgha deploy")
+    with writing(folder, bed.VIRTUAL_IP):
+        assert "Now delete it from that group" in folder.run(f"{command} -y")
+    folder.describe(bed.NODES[:3], **PROXIES)
+    assert bed.on("node1", "systemctl is-active haproxy patroni", check=False).split() == [
+        "inactive", "active",
+    ]  # fmt: skip
+    require_settled(folder)
+
+
+def test_a_deploy_grows_three_hosts_to_five(folder: Folder) -> None:
+    folder.describe(bed.NODES, **PROXIES)
+    with writing(folder, bed.VIRTUAL_IP) as writes:
+        folder.run("pgha deploy")
+    assert writes.errors == []
+    assert etcd_members("node1") == bed.NODES
+    assert folder.sql("SHOW synchronous_standby_names").startswith("ANY 2")
+    require_settled(folder)
+
+
+# --- shrinking --------------------------------------------------------------------------------
+
+SWITCHOVER = ("Pause pooled sessions", "Switch over")
+REMOVAL = (
+    "Record the hosts that leave", *SWITCHOVER,
+    "Stop HAProxy and PostgreSQL", "Drop the replication slots", "Remove etcd members",
+    "Delete the data", "Configure the firewall", "Configure Patroni", "Configure HAProxy",
+    "Remove the files of the services", "Remove the packages", "Remove the users",
+)  # fmt: skip
+
+
+def is_stable() -> bool:
+    """Return whether there is a primary, and the first three hosts are healthy."""
+    states = {name: member["state"] for name, member in bed.members().items()}
+    healthy = all(states.get(name) in ("running", "streaming") for name in bed.NODES[:3])
+    return healthy and any(member["role"] == "leader" for member in bed.members().values())
+
+
+def test_two_hosts_with_the_primary_leave_although_each_step_is_killed(
+    folder: Folder, bare: dict[str, set[str]]
+) -> None:
+    if folder.primary() != "node5":
+        folder.run("pgha switchover node5")
+    assert "etcd would have 4 members" in folder.refused("pgha remove node5 -y")
+    assert "nothing was changed" in folder.refused("pgha remove node4 node5")
+    folder.describe(bed.NODES[:3], **PROXIES)
+    assert "`pgha remove node5,node4`" in folder.refused("pgha deploy")
+    with writing(folder, bed.VIRTUAL_IP):
+        for operation in REMOVAL:
+            bed.wait_until("a primary, and replicas on the rest", is_stable, deadlines.REJOIN)
+            if operation not in SWITCHOVER or bed.primary() == "node5":
+                folder.kill_at(operation, "day2/remove.py", "leaving=node4,node5")
+        folder.run("pgha remove node4 node5 -y")
+    assert etcd_members("node1") == bed.NODES[:3]
+    for host in ("node4", "node5"):
+        require_forgotten(folder, host, "node1", "node2", "node3", "haproxy", "pgbackrest")
+        assert changes(bare, host) == []
+    assert "30min" in folder.run("pgha patronictl show-config | grep ^member_slots_ttl")
+    require_settled(folder)
+
+
+def test_an_haproxy_host_leaves_with_the_virtual_ip(
+    folder: Folder, bare: dict[str, set[str]]
+) -> None:
+    (holder,) = (n for n in ("haproxy", "haproxy2") if bed.VIRTUAL_IP in bed.on(n, "ip address"))
+    with writing(folder, bed.VIRTUAL_IP):
+        assert "Its line in inventory.py is deleted" in folder.run(f"pgha remove {holder} -y")
+    require_forgotten(folder, holder, "node1", "node2", "node3")
+    assert changes(bare, holder) == []
+    require_settled(folder)
+
+
+def test_a_lost_primary_leaves_and_the_repository_host_joins_etcd(
+    folder: Folder, bare: dict[str, set[str]]
+) -> None:
+    if folder.primary() != "node3":
+        folder.run("pgha switchover node3")
+    remove = printed("leaving", "pgha remove node3\n").strip()
+    assert "`etcd = etcd + pgbackrest`" in folder.refused(remove)
+    listed = f"{folder.inventory.read_text()}etcd = etcd + pgbackrest\n"
+    folder.inventory.write_text(listed)
+    with writing(folder, bed.VIRTUAL_IP):
+        bed.docker("kill", bed.container("node3"))
+        bed.wait_until(
+            "a failover",
+            lambda: re.search(r"node[12] .* Leader", folder.shell("pgha patronictl list").stdout),
+            deadlines.FAILOVER,
+        )
+        assert "It was unreachable" in folder.run(f"{remove} -y")
+    assert etcd_members("node1") == ["node1", "node2", "pgbackrest"]
+    require_forgotten(folder, "node3", "node1", "node2", "pgbackrest")
+    # It returns with its old disk.
+    bed.testbed("up", "--hardened")
+    require_settled(folder)
+    folder.inventory.write_text(listed)
+    folder.run(f"{remove} -y")
+    assert changes(bare, "node3") == []
+
+
+def test_the_primary_leaves_without_an_error_for_pooled_clients(folder: Folder) -> None:
+    primary = folder.primary()
+    other = "node1" if primary == "node2" else "node2"
+    folder.inventory.write_text(folder.inventory.read_text().replace("etcd + pgbackrest", "etcd"))
+    with writing(folder, bed.VIRTUAL_IP) as writes:
+        output = folder.run(f"pgha remove {primary} -y")
+    assert writes.errors == []
+    assert "takes pgbackrest" in output
+    assert etcd_members(other) == [other]
+    assert "This cluster is not highly available" in output
+    require_settled(folder)
+
+
+# --- destroying -------------------------------------------------------------------------------
+
+DESTRUCTION = (
+    "Stop HAProxy, monitoring", "Stop PostgreSQL", "Set the backups aside", "Delete the data",
+    "Remove the files of the services", "Remove the firewall rules", "Remove the packages",
+    "Remove the users",
+)  # fmt: skip
+
+
+def test_destroy_leaves_only_the_backups_although_each_step_is_killed(
+    folder: Folder, bare: dict[str, set[str]]
+) -> None:
+    assert "was not confirmed" in folder.refused("pgha destroy")
+    assert "was not confirmed" in folder.refused("pgha destroy --delete-backups --confirm pgha")
+    assert "which is reachable" in folder.refused("pgha destroy --exclude pgbackrest")
+    folder.sql("INSERT INTO orders VALUES (8)")
+    for operation in DESTRUCTION:
+        folder.kill_at(operation, "day2/destroy.py", "confirm=pgha")
+    assert "The backups stay in /data/pgbackrest/destroyed-" in folder.run(
+        "pgha destroy --confirm pgha"
+    )
+    for host in bed.HOSTS:
+        left = [line for line in changes(bare, host) if not line.startswith("/data")]
+        assert left == (["group postgres", "user postgres"] if host == "pgbackrest" else []), host
+
+
+def test_a_deploy_follows_a_destroy(folder: Folder) -> None:
+    folder.run("pgha deploy")
+    assert folder.sql("SELECT count(*) FROM pg_tables WHERE tablename = 'orders'") == "0"
+    require_settled(folder)
+    folder.run("pgha destroy --confirm pgha")
+
+
+def test_the_backups_of_a_destroyed_cluster_have_its_last_commit(folder: Folder) -> None:
+    oldest = bed.on("pgbackrest", "cd /data/pgbackrest && ls -d destroyed-* | head -n 1")
+    move = re.sub(r"destroyed-\w+", oldest, printed("leaving", "sudo -u postgres mv"))
+    bed.on("pgbackrest", move)
+    folder.run(printed("leaving", "--bootstrap empty").strip() + " --confirm pgha")
+    assert folder.sql("SELECT sum(id) FROM orders") == "15"
+
+
+def test_destroy_deletes_the_backups_if_told_twice(
+    folder: Folder, bare: dict[str, set[str]]
+) -> None:
+    folder.run('pgha destroy --delete-backups --confirm "pgha and its backups"')
+    assert {host: changes(bare, host) for host in bed.HOSTS} == dict.fromkeys(bed.HOSTS, [])  # noqa: RUF024
