@@ -1,6 +1,7 @@
 """What deploys have brought to a host, and what of it is still there."""
 
 import json
+import re
 import shlex
 from collections.abc import Sequence
 from typing import TypedDict
@@ -115,14 +116,22 @@ class AllPackages(Fact[list[str] | None]):
 
 
 class UnneededPackages(Fact[list[str] | None]):
-    """Return the packages that were installed as dependencies, and that no other one needs."""
+    """Return the packages that were installed as dependencies, and that no other one needs.
+
+    + kept: packages that apt takes for needed, with their dependencies
+    + is_strict: for apt, a package that is only recommended is unneeded
+    """
 
     @override
-    def command(self, family: Family) -> StringCommand:
+    def command(
+        self, family: Family, kept: Sequence[str] = (), is_strict: bool = False
+    ) -> StringCommand:
         if family == "debian":
+            names = re.sub(r"([.+])", r"[\1]", "|".join(kept))
             return StringCommand(
-                "LC_ALL=C apt-get -s -o APT::AutoRemove::SuggestsImportant=false autoremove"
-                " && echo end"
+                "LC_ALL=C apt-get -s -o APT::AutoRemove::SuggestsImportant=false",
+                f"-o APT::AutoRemove::RecommendsImportant={str(not is_strict).lower()}",
+                f"-o 'APT::NeverAutoRemove::=^({names})$' autoremove && echo end",
             )
         return StringCommand(
             "dnf -q --disablerepo='*' repoquery --unneeded --qf 'Remv %{name}\\n' && echo end"

@@ -42,11 +42,13 @@ class Footprint:
     + packages: that deploys have installed, without their dependencies
     + accounts: those of ACCOUNTS that the host did not have
     + enabled: the packaged units that were enabled before a deploy took them over
+    + found: all packages that the host had; [] if that is unknown
     """
 
     packages: list[str] = field(default_factory=list)
     accounts: list[str] = field(default_factory=list)
     enabled: list[str] = field(default_factory=list)
+    found: list[str] = field(default_factory=list)
 
     def text(self) -> str:
         return json.dumps(asdict(self), sort_keys=True) + "\n"

@@ -12,8 +12,6 @@ from operations.restore.plan import stamp
 from pgha.cluster import Cluster, Node
 from pgha.settings.repositories import Posix
 
-# pgBackRest's directories in a repository. Each has a directory for the stanza.
-KINDS = ("archive", "backup")
 # Runs in a repository, with the stanza and the new directory as arguments.
 MOVE = (
     'cd "$3" && for kind in archive backup; do [ -e "$kind/$1" ] || continue;'
@@ -29,7 +27,7 @@ def elsewhere(cluster: Cluster) -> dict[int, str]:
 
 
 def _patterns(cluster: Cluster, directory: str) -> list[str]:
-    return [f"{directory}/{kind}/{cluster.stanza}" for kind in KINDS]
+    return [f"{directory}/{kind}/{cluster.stanza}" for kind in ("archive", "backup")]
 
 
 @operation("Set the backups aside")
@@ -54,13 +52,14 @@ def set_aside(node: Node) -> Commands:
 def delete(node: Node) -> Commands:
     """Delete this cluster's backups in all repositories, also those that were set aside before."""
     cluster, directories = node.cluster, repositories.local_directories(node.cluster)
-    if elsewhere(cluster) and traces.matching([], [hosts.CONFIG]):
+    others = elsewhere(cluster) if node.is_repository else {}
+    if others and traces.matching([], [hosts.CONFIG]):
         yield hosts.pgbackrest_command(cluster, "stop --force")
-        for number in elsewhere(cluster):
+        for number in others:
             yield hosts.pgbackrest_command(cluster, f"--repo={number} --force stanza-delete")
         yield hosts.pgbackrest_command(cluster, "start")
-    elif elsewhere(cluster) and state.is_executing:
-        names = ", ".join(elsewhere(cluster).values())
+    elif others and state.is_executing:
+        names = ", ".join(others.values())
         run.report(f"{node.name} no longer has the keys of {names}: delete any backups there.")
     places = [each for path in directories for each in (path, f"{path}/destroyed-*Z")]
     stanzas = traces.matching([path for place in places for path in _patterns(cluster, place)])

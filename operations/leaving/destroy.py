@@ -70,14 +70,15 @@ def stop(node: Node) -> None:
 def clear(node: Node) -> None:
     """Set the backups aside or delete them, then remove everything else."""
     run.barrier("backups")
-    if node.is_repository and run.options().delete_backups:
+    # A database host has backups from when it was the only one.
+    if node.uses_pgbackrest and run.options().delete_backups:
         backups.delete(node)
-    elif node.is_repository:
+    elif node.uses_pgbackrest:
         backups.set_aside(node)
     run.barrier("clear the hosts")
     if node.name in _data():
         uninstall.deploy(node)
-    elif node.is_repository:
+    elif node.uses_pgbackrest:
         software.remove_accounts(node)  # an earlier run may have kept postgres for the backups
     run.barrier("finish")
     finish(node)

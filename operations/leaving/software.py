@@ -52,7 +52,8 @@ DIRECTORIES = (
     "/root/.config/patroni", "/root/.config", "/etc/patroni", "/etc/systemd/journald.conf.d",
     "/etc/systemd/logind.conf.d", "/etc/grafana/provisioning/dashboards",
     "/etc/grafana/provisioning/datasources", "/etc/grafana/provisioning", "/etc/grafana",
-    "/etc/postgresql", "/var/log/postgresql", "/var/lib/haproxy/dev", "/var/lib/haproxy",
+    "/etc/postgresql", "/etc/xml", "/etc/sysusers.d",
+    "/var/log/postgresql", "/var/lib/haproxy/dev", "/var/lib/haproxy",
     "/var/lib/pgha/metrics", "/var/lib/pgha", "/data",
 )  # fmt: skip
 DNF = "dnf -y -q --disablerepo='*'"  # a removal needs no package repository
@@ -95,11 +96,11 @@ def remove_firewall() -> Commands:
 @operation("Remove the packages")
 def remove_packages(node: Node) -> Commands:
     """Remove the packages that deploys have installed, and what was installed for them."""
-    family, own = node.platform.family, _own().packages
+    family, own = node.platform.family, _own()
     installed = readable(read(AllPackages, fresh=True, family=family), "the packages")
     needed = tuple(name for pattern, name in OTHER_DATA.items() if traces.matching([pattern]))
-    names = [name for name in own if name in installed and not name.startswith(needed)]
-    yield from _release(node, own)
+    names = [name for name in own.packages if name in installed and not name.startswith(needed)]
+    yield from _release(node, own.packages)
     if not names:
         host.noop("there are none")
         return
@@ -109,18 +110,23 @@ def remove_packages(node: Node) -> Commands:
     # The package manager knows what other software needs. But its `autoremove` would also take what
     # was unneeded before, such as old kernels.
     yield StringCommand(mark.format(wanted), *quoted)
-    before = _unneeded(node)
+    kept = [*own.found, *_unneeded(node, own, own.found)]
     yield StringCommand(mark.format(unwanted), *quoted)
-    if unneeded := [QuoteString(name) for name in _unneeded(node) if name not in before]:
+    if unneeded := [QuoteString(name) for name in _unneeded(node, own, kept)]:
         purge = (
             f"{apt.APT} apt purge -y" if node.platform.is_debian else f"{DNF} --noautoremove remove"
         )
         yield StringCommand(purge, *unneeded)
 
 
-def _unneeded(node: Node) -> list[str]:
-    unneeded = read(UnneededPackages, fresh=True, family=node.platform.family)
-    return readable(unneeded, "which packages are unneeded")
+def _unneeded(node: Node, own: Footprint, kept: list[str]) -> list[str]:
+    """Return the unneeded packages except for `kept`.
+
+    Without the list of what the host had, a recommended package may be one of these, and stays.
+    """
+    arguments = {"family": node.platform.family, "kept": kept, "is_strict": bool(own.found)}
+    unneeded = readable(read(UnneededPackages, None, True, **arguments), "the unneeded packages")
+    return [name for name in unneeded if name not in kept]
 
 
 def _release(node: Node, own: list[str]) -> Commands:
@@ -201,6 +207,8 @@ def restore_originals(node: Node) -> Commands:
     for path, copy in copies.items():
         if copy in present and path not in present:
             yield StringCommand(f"mv -T {copy} {path}")
+    if node.platform.is_debian:  # the link to /etc/locale.conf
+        yield StringCommand("systemd-tmpfiles --create --prefix=/etc/default/locale || true")
     if enabled:
         yield StringCommand("systemctl enable --now", *map(QuoteString, enabled), "|| true")
     data = [

@@ -6,7 +6,7 @@ from dataclasses import replace
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.footprint import HostOrigins, Origins
+from facts.footprint import AllPackages, HostOrigins, Origins
 from facts.packages import InstalledPackages
 from operations import Commands, operation
 from operations.packages import apt, diversions
@@ -24,6 +24,7 @@ OVERWRITTEN = {
     **diversions.FILES,
     "etcd": "/etc/etcd/etcd.conf",
     "keepalived": "/etc/keepalived/keepalived.conf",
+    "locales": "/etc/locale.conf",  # PostgreSQL needs this package, whose removal deletes the file
     "postgresql-common": apt.NO_MAIN_CLUSTER.path,
 }
 # Packages whose unit may serve another purpose. Patroni's would find no data after a removal.
@@ -47,8 +48,8 @@ def note(node: Node, names: list[str], missing: list[str], is_leaving: bool = Fa
     if known is None and (is_deployed or is_leaving):
         known = guess(node, names, origins)
     elif known is None:
-        yield from _copy_originals([*names, "postgresql-common"])
-        known = _of_new_host(origins)
+        yield from _copy_originals([*names, "locales", "postgresql-common"])
+        known = _of_new_host(node, origins)
     if missing and (tools := _tools(node)):
         present = read(InstalledPackages, family=node.platform.family, names=tools)
         missing = [*missing, *_missing(tools, present)]
@@ -69,9 +70,10 @@ def _missing(names: list[str], installed: Collection[str]) -> list[str]:
     return [name for name in names if name not in installed]
 
 
-def _of_new_host(origins: Origins) -> Footprint:
+def _of_new_host(node: Node, origins: Origins) -> Footprint:
     had = [name for name, account in origins["accounts"].items() if not account["is_kept"]]
-    return Footprint([], _missing([*ACCOUNTS], had), origins["enabled"])
+    found = readable(read(AllPackages, family=node.platform.family), "the packages")
+    return Footprint([], _missing([*ACCOUNTS], had), origins["enabled"], found)
 
 
 def _copy_originals(names: list[str]) -> Commands:

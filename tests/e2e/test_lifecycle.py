@@ -4,7 +4,7 @@ Each test continues with the cluster that the one before has left. They need PGH
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 import pytest
 
@@ -70,11 +70,10 @@ def require_settled(folder: Folder) -> None:
 
 def require_forgotten(folder: Folder, host: str, *staying: str) -> None:
     """Require that no firewall, login rule or slot of the hosts that stay is for a host."""
-    files = "/etc/firewalld /etc/patroni /etc/haproxy /etc/pgha /etc/pgbackrest.conf /data/pgdata"
+    files = "/etc/firewalld /etc/patroni /etc/haproxy /etc/pgha /etc/pgbackrest.conf ~postgres/.ssh"
+    mentions = f"grep -rlw {bed.HOSTS[host].address} {files} /data/pgdata/pg_hba.conf"
     for name in staying:
-        mentions = f"grep -rIlw {bed.HOSTS[host].address} {files} ~postgres/.ssh"
-        found = bed.on(name, f"{mentions} --exclude='*.backup' --exclude='*.old'", check=False)
-        assert found == "", name
+        assert bed.on(name, mentions, check=False) == "", name
         if name in bed.NODES:
             assert host not in bed.sql(name, "SELECT slot_name FROM pg_replication_slots").split()
 
@@ -125,7 +124,7 @@ def test_a_deploy_grows_one_host_to_three(folder: Folder) -> None:
     assert writes.errors == []
     assert etcd_members("node1") == ["node1", "node2", "node3"]
     assert bed.on("node1", "systemctl list-timers --no-legend 'pgbackrest*' 'pgha*'") == ""
-    bed.on("node1", "test -e /data/pgbackrest/backup/pgha/latest")
+    bed.on("node1", "test -e /data/pgbackrest/backup/pgha/latest && rm -r /data/pgbackrest")
     assert "not highly available" not in folder.run("pgha status")
     require_settled(folder)
 
@@ -167,11 +166,13 @@ REMOVAL = (
 )  # fmt: skip
 
 
-def is_stable() -> bool:
-    """Return whether there is a primary, and the first three hosts are healthy."""
-    states = {name: member["state"] for name, member in bed.members().items()}
-    healthy = all(states.get(name) in ("running", "streaming") for name in bed.NODES[:3])
-    return healthy and any(member["role"] == "leader" for member in bed.members().values())
+def is_stable(names: Sequence[str] = ("node1", "node2", "node3")) -> bool:
+    """Return whether some hosts are healthy, and there is a primary that answers."""
+    members = bed.members()
+    states = {members.get(name, {}).get("state") for name in names}
+    leaders = [name for name, member in members.items() if member["role"] == "leader"]
+    answers = any(bed.on(name, "echo up", check=False) for name in leaders)
+    return answers and states <= {"running", "streaming"}
 
 
 def test_two_hosts_with_the_primary_leave_although_each_step_is_killed(
@@ -213,17 +214,13 @@ def test_a_lost_primary_leaves_and_the_repository_host_joins_etcd(
 ) -> None:
     if folder.primary() != "node3":
         folder.run("pgha switchover node3")
-    remove = printed("leaving", "pgha remove node3\n").strip()
+    remove = printed("leaving", "pgha remove node3").strip()
     assert "`etcd = etcd + pgbackrest`" in folder.refused(remove)
     listed = f"{folder.inventory.read_text()}etcd = etcd + pgbackrest\n"
     folder.inventory.write_text(listed)
     with writing(folder, bed.VIRTUAL_IP):
         bed.docker("kill", bed.container("node3"))
-        bed.wait_until(
-            "a failover",
-            lambda: re.search(r"node[12] .* Leader", folder.shell("pgha patronictl list").stdout),
-            deadlines.FAILOVER,
-        )
+        bed.wait_until("a failover", lambda: is_stable(["node1", "node2"]), deadlines.FAILOVER)
         assert "It was unreachable" in folder.run(f"{remove} -y")
     assert etcd_members("node1") == ["node1", "node2", "pgbackrest"]
     require_forgotten(folder, "node3", "node1", "node2", "pgbackrest")

@@ -13,9 +13,10 @@ facts:
     accounts: [haproxy]
     enabled: [haproxy.service]
   InstalledPackages: {ca-certificates: '1'}
+  AllPackages: [bash, haproxy]
 commands:
 - mkdir -p -m 700 /etc/pgha/originals && cp -a /etc/haproxy/haproxy.cfg /etc/pgha/originals
 - command: write /etc/pgha/footprint.json root:root 644
-  stdin: '{"accounts": ["postgres", "etcd", "pgbouncer", "prometheus", "polkitd", "ssl-cert"], "enabled": ["haproxy.service"], "packages": ["pgbouncer", "postgresql-common"]}
+  stdin: '{"accounts": ["postgres", "etcd", "pgbouncer", "prometheus", "polkitd", "ssl-cert"], "enabled": ["haproxy.service"], "found": ["bash", "haproxy"], "packages": ["pgbouncer", "postgresql-common"]}
 
     '

@@ -11,6 +11,6 @@ facts:
     accounts: [haproxy]
 commands:
 - command: write /etc/pgha/footprint.json root:root 644
-  stdin: '{"accounts": ["haproxy"], "enabled": ["firewalld.service"], "packages": ["haproxy", "prometheus"]}
+  stdin: '{"accounts": ["haproxy"], "enabled": ["firewalld.service"], "found": [], "packages": ["haproxy", "prometheus"]}
 
     '

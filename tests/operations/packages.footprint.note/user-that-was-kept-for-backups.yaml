@@ -7,8 +7,9 @@ facts:
   HostOrigins:
     accounts: [postgres]
     kept: true
+  AllPackages: [bash]
 commands:
 - command: write /etc/pgha/footprint.json root:root 644
-  stdin: '{"accounts": ["postgres", "etcd", "haproxy", "pgbouncer", "prometheus", "polkitd", "ssl-cert"], "enabled": [], "packages": ["ca-certificates", "pgbackrest", "postgresql-common"]}
+  stdin: '{"accounts": ["postgres", "etcd", "haproxy", "pgbouncer", "prometheus", "polkitd", "ssl-cert"], "enabled": [], "found": ["bash"], "packages": ["ca-certificates", "pgbackrest", "postgresql-common"]}
 
     '
