@@ -5,7 +5,8 @@ PYTHON ?= python3
 BIN := .venv/bin
 
 .PHONY: help setup cluster demo docs test lint unit e2e test-long test-backup test-alerts test-faults \
-    test-upgrades test-lifecycle el-smoke debian-smoke pg19-smoke test-el test-el8 test-el9 test-all \
+    test-upgrades test-lifecycle test-import test-adopt el-smoke debian-smoke pg19-smoke \
+    test-el test-el8 test-el9 test-all \
     bench bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
@@ -60,6 +61,7 @@ endef
 
 BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,backup backup_access backup_tls backup_faults clone \
     lost repositories restore restore_table restore_test)
+MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
 ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
 
@@ -69,7 +71,7 @@ e2e: .venv/ready  ## run the tests that need real services in containers
 
 test-long: export PGHA_TESTBED = pgha-test
 test-long: .venv/ready  ## run the slower tests: changed settings, CA rotation, databases, drivers
-	$(call on_containers,-m "e2e and long" $(filter-out $(BACKUP_TESTS) $(ALERT_TESTS) $(LIFECYCLE_TESTS),\
+	$(call on_containers,-m "e2e and long" $(filter-out $(BACKUP_TESTS) $(ALERT_TESTS) $(LIFECYCLE_TESTS) $(MOVE_TESTS),\
 	    $(wildcard tests/e2e/test_*.py)))
 
 test-backup: export PGHA_TESTBED = pgha-test
@@ -85,6 +87,14 @@ test-lifecycle: export PGHA_NODES = 5
 test-lifecycle: export PGHA_TESTBED = pgha-test
 test-lifecycle: .venv/ready  ## grow a cluster from one host to five, shrink it and destroy it (40 minutes)
 	$(call on_containers,--exitfirst $(LIFECYCLE_TESTS))
+
+test-import: export PGHA_TESTBED = pgha-test
+test-import: .venv/ready  ## import a database under load, and take the way back; PGHA_MEGABYTES is its size
+	$(call on_containers,-m e2e -rP tests/e2e/test_import.py)
+
+test-adopt: export PGHA_TESTBED = pgha-test
+test-adopt: .venv/ready  ## adopt a standalone server and a Patroni cluster under load, and undo it
+	$(call on_containers,-m e2e -rP tests/e2e/test_adopt.py)
 
 test-faults: export PGHA_FAULTS = every
 test-faults: export PGHA_ONLY = $(FAULTS)
@@ -121,7 +131,7 @@ test-el9: export PGHA_BASE = el9
 test-el8 test-el9: .venv/ready
 	$(call on_containers,-m el tests/e2e)
 
-test-all: test test-long test-backup test-alerts test-faults test-upgrades test-lifecycle test-el bench bench-failover bench-backup  ## run all of it (half a day)
+test-all: test test-long test-backup test-alerts test-faults test-upgrades test-lifecycle test-import test-adopt test-el bench bench-failover bench-backup  ## run all of it (half a day)
 
 bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
 	$(BIN)/python -m tests.bench.deploy

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shlex
 import subprocess
 import sys
@@ -11,9 +12,10 @@ from typing import Any, NoReturn
 
 import click
 
-from pgha import user_files
+from pgha import platforms, user_files
 from pgha.cluster import SOCKET_DIR, Cluster
 from pgha.errors import ClusterError
+from pgha.platforms import Platform
 from pgha.tls import PATRONI_CURL
 
 CONNECT_SECONDS = 5
@@ -111,6 +113,26 @@ def require_host(cluster: Cluster, name: str, group: str = "") -> str:
     return name
 
 
+def output(name: str, command: str) -> str:
+    """Return what a command prints on a host, after a banner of the user's shell, if any."""
+    done = subprocess.run(ssh(name, command), stdin=subprocess.DEVNULL, capture_output=True)
+    return done.stdout.decode(errors="replace")
+
+
+def platform(cluster: Cluster, name: str) -> Platform:
+    """Return the operating system of a host."""
+    pairs = re.findall(r'(\w+)="?([^"\n]*)', output(name, "cat /etc/os-release"))
+    try:
+        return platforms.of(dict(pairs), cluster.postgresql.version)
+    except platforms.UnsupportedPlatform:
+        raise ClusterError(f"could not read the system of {name}", "Try it with ssh.") from None
+
+
+def ssh(name: str, command: str) -> list[str]:
+    """Return the program and arguments that run a command on a host, without a terminal."""
+    return _ssh(name, command)
+
+
 def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
     """Return the command that logs in as pyinfra does, with the data of the inventory."""
     from pyinfra import inventory
@@ -133,6 +155,6 @@ def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
     given = [word for key, value in options.items() if value for word in (key, str(value))]
     return [
         "ssh", "-t" if has_terminal else "-T", "-q", "-o", f"ConnectTimeout={CONNECT_SECONDS}",
-        "-o", f"StrictHostKeyChecking={check or 'accept-new'}", *given,
-        str(data.get("ssh_hostname") or name), command,
+        "-o", "ServerAliveInterval=15", "-o", f"StrictHostKeyChecking={check or 'accept-new'}",
+        *given, str(data.get("ssh_hostname") or name), command,
     ]  # fmt: skip

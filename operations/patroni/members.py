@@ -62,13 +62,10 @@ FEATURES = (Feature.QUORUM_VALIDATION, Feature.PASSWORD_UPDATE, Feature.QUIET_HE
 @operation("Configure Patroni")
 def configure(node: Node, secrets: Secrets) -> Commands:
     """Write Patroni's configuration, validated by Patroni itself, then start or reload Patroni."""
-    desired = _desired_files(node, secrets)
-    links = [
-        f"{home}/.config/patroni/patronictl.yaml" for home in (node.platform.postgres_home, "/root")
-    ]
-    current = files.read(desired, [UNIT], also=[_hba_file(node.cluster), *links])
+    desired = desired_files(node, secrets)
+    current = files.read(desired, [UNIT], also=[_hba_file(node.cluster), *links(node)])
     changed = files.differing(desired, current)
-    for link in links:  # patronictl then finds its configuration without -c
+    for link in links(node):
         if link not in current["paths"]:
             yield StringCommand(
                 f"{AS_OWNER}as_owner mkdir -p", QuoteString(str(PurePosixPath(link).parent)),
@@ -148,7 +145,13 @@ def _work_done(node: Node) -> tuple[str, int]:
     return member.state, 0 if is_near else _replayed_bytes(node)
 
 
-def _desired_files(node: Node, secrets: Secrets) -> list[File | Directory]:
+def links(node: Node) -> list[str]:
+    """Return where patronictl finds its configuration without -c."""
+    homes = (node.platform.postgres_home, "/root")
+    return [f"{home}/.config/patroni/patronictl.yaml" for home in homes]
+
+
+def desired_files(node: Node, secrets: Secrets) -> list[File | Directory]:
     cluster = node.cluster
     key = f"{cluster.patroni.namespace}{cluster.general.name}/leader"
     wait_new_leader = files.render("patroni/pgha-wait-new-leader.j2", etcdctl=ETCDCTL, key=key)

@@ -39,6 +39,8 @@ COMMANDS = {
     r"day2/upgrade(?:_major)?\.py": "pgha upgrade",
     r"day2/upgrade_trial\.py": "pgha upgrade --test",
     r"day2/upgrade_(keep|undo)\.py": r"pgha upgrade --\1",
+    r"day2/adopt_undo\.py": "pgha adopt --undo",
+    r"day2/adopt\.py": "pgha adopt",
     r"day2/restore_undo\.py(?: --data target=)?": "pgha restore --undo ",
     r"day2/restore\.py --data target='([^']*)'": r'pgha restore "\1"',
     r"day2/restore\.py": "pgha restore",
@@ -138,7 +140,7 @@ class Screen(BaseStateCallback):
         self._operations, self._began = [], time.monotonic()
 
     def _line(self) -> str:
-        seconds = _duration(time.monotonic() - self._began)
+        seconds = duration(time.monotonic() - self._began)
         return f"  {self._phase:<24}{seconds:>7}  {self._detail}".rstrip()
 
     def _keep_drawing(self) -> None:
@@ -230,5 +232,5 @@ def failures() -> list[str]:
     return found
 
 
-def _duration(seconds: float) -> str:
+def duration(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 100 else f"{seconds // 60:.0f} min {seconds % 60:.0f} s"

@@ -14,6 +14,8 @@ DEPLOY = (
 # What each script uses. Another one would be ignored there, so it is refused.
 OF_SCRIPTS = {
     "deploy.py": DEPLOY,
+    "day2/adopt.py": ("confirm",),
+    "day2/adopt_undo.py": ("confirm",),
     "day2/client_certificate.py": ("role",),
     "day2/clone.py": ("target", "confirm"),
     "day2/destroy.py": ("delete_backups", "confirm"),

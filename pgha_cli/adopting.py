@@ -1,0 +1,81 @@
+"""Create the folder of a cluster from a PostgreSQL that runs already."""
+
+import json
+import runpy
+import shlex
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
+
+import click
+
+from facts import MARKING_SHELL
+from facts.old_host import HostBeforeAdoption
+from operations.util import files
+from pgha.errors import ClusterError
+from pgha.inventory import is_host_address
+from pgha.takeover import OldHost, refusals
+from pgha.takeover.settings import settings
+from pgha_cli import new, sessions
+
+ON_ONE_LINE = 60
+
+
+def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: bool) -> list[Path]:
+    """Write inventory and settings for the server at an address, and return their paths.
+
+    + given: the answers to the questions of `pgha new` that options have given
+    """
+    if not is_host_address(address):
+        raise ClusterError(f"--from cannot be {address!r}", "Use the IPv4 address of the host.")
+    missing = [key for key in ("haproxy", "backup", "clients", "user") if not given[key]]
+    if missing and not asks:  # `pgha new` would write examples, and the preview would connect there
+        raise click.UsageError(f"Add --{', --'.join(missing)}.")
+    user = given["user"] or click.prompt(new.QUESTIONS["user"], err=True)
+    old = _read(address, user)
+    server = refusals.server_of(address, old)
+    existing = [member["address"] for member in old["members"] or ()] or [address]
+    more = given["database"]
+    if more is None and asks and len(existing) < 3:
+        question = "Addresses of more database hosts, which become replicas"
+        more = click.prompt(question, default="", show_default=False, err=True)
+    addresses = dict.fromkeys([*existing, *(more or "").replace(",", " ").split()])
+    paths = new.create(folder, {**given, "user": user, "database": ",".join(addresses)}, asks)
+    file = folder / "group_data" / "all.py"
+    values = {
+        "clients": runpy.run_path(str(file))["cluster_client_networks"],
+        **settings(old, server),
+    }
+    literals = {name: _literal(value) for name, value in values.items()}
+    name = folder.resolve().name
+    file.write_text(files.render("cluster/adopted.py.j2", name=name, address=address, **literals))
+    return paths
+
+
+def _read(address: str, user: str) -> OldHost:
+    fact = HostBeforeAdoption()
+    command = f"sudo -n {MARKING_SHELL} -c {shlex.quote(str(fact.command()))}"
+    done = subprocess.run(
+        ["ssh", "-T", "-o", f"ConnectTimeout={sessions.CONNECT_SECONDS}",
+         "-o", "StrictHostKeyChecking=accept-new", "-l", user, address, command],
+        stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
+    )  # fmt: skip
+    old = fact.process(done.stdout.splitlines()) if done.returncode == 0 else None
+    if old is None:
+        raise ClusterError(
+            f"could not read {address}: {done.stderr.strip().rpartition(chr(10))[2]}",
+            f"`ssh {user}@{address} sudo true` must work without a password.",
+        )
+    return old
+
+
+def _literal(value: object) -> str:
+    """Return text, numbers, lists and dictionaries as Python, with a line for each item if long."""
+    text = json.dumps(value, ensure_ascii=False)
+    if len(text) <= ON_ONE_LINE or not isinstance(value, list | dict):
+        return text
+    items = (
+        [{key: value[key]} for key in value] if isinstance(value, dict) else [[v] for v in value]
+    )
+    lines = [f"    {json.dumps(item, ensure_ascii=False)[1:-1]}," for item in items]
+    return "\n".join([text[0], *lines, text[-1]])

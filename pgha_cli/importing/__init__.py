@@ -1,0 +1,16 @@
+"""`pgha import`: move a database from another PostgreSQL, the source, into the cluster.
+
+PostgreSQL's own tools do the work: pg_dump, and logical replication. This package talks to both
+sides through psql on the primary, so only the database hosts have to reach the source.
+
+    actions.py         what each form of the command does
+    start.py           lists the obstacles, and creates roles, database and schema
+    dump.py            copies the data at once, or
+    subscription.py    copies it and keeps following the source
+    status.py          shows the lag and the differences
+    switch.py          moves the writes to the other side, in either direction
+    end.py             removes what the import has added to both sides
+
+Each of them reads what exists before it changes something, so the next run continues one that was
+killed.
+"""

@@ -1,0 +1,24 @@
+-- The users' tables, materialized views and sequences. For PostgreSQL 12 and newer.
+SELECT nspname AS schema, relname AS name, relkind AS kind, pg_get_userbyid(relowner) AS owner,
+    ARRAY(SELECT attname FROM pg_attribute
+          WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY 1) AS columns,
+    relpersistence = 'u' AS is_unlogged,
+    relispopulated AS is_populated,
+    pg_has_role(relowner, 'USAGE') AS is_owned,
+    has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT') AS is_readable,
+    -- Without these two, PostgreSQL refuses UPDATE and DELETE as soon as the table is published.
+    relreplident = 'f' OR key.indkey IS NOT NULL AS has_key,
+    EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''
+            AND (relreplident = 'f' OR attnum = ANY (key.indkey))) AS has_generated_column,
+    -- Row-level security hides rows from this session.
+    row_security_active(c.oid) AS is_filtered,
+    relrowsecurity AND relforcerowsecurity AS forces_policies,
+    EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled IN ('A', 'R'))
+        AS has_replica_trigger
+FROM pg_class c
+JOIN pg_namespace n ON n.oid = relnamespace
+LEFT JOIN pg_index key ON indrelid = c.oid AND indimmediate AND indisvalid
+    AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
+WHERE relkind IN ('r', 'p', 'm', 'S') AND nspname !~ '^(pg_|information_schema$)'
+AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')
+ORDER BY c.oid

@@ -1,0 +1,233 @@
+"""`pgha adopt` takes over servers that are in use, and gives them back. Each test has new hosts."""
+
+import os
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from tests.e2e import deadlines
+from tests.e2e import testbed as bed
+from tests.e2e.moving import APT, Client, kill_after, pgha, writing
+from tests.testbed.hosts import known_hosts, ssh_key, subnet
+
+pytestmark = pytest.mark.long
+
+NETWORK = subnet(bed.NAME)
+ADDRESS = {name: host.address for name, host in bed.HOSTS.items()}
+OTHER_HOSTS = (
+    "--haproxy", ADDRESS["haproxy"], "--backup", ADDRESS["pgbackrest"], "--clients", NETWORK,
+    "--user", "deploy",
+)  # fmt: skip
+ADOPT, UNDO = ("adopt", "--confirm", "shop"), ("adopt", "--undo", "--confirm", "shop")
+PHASES = (
+    "save the old setup", "packages", "certificates", "etcd", "restart the primary", "haproxy",
+    "open the primary", "restart the replicas",
+)  # fmt: skip
+UNDO_PHASES = ("stop the replicas", "stop the primary", "put the files back", "start the primary")
+LOCALE = f"{APT} locales >/dev/null && localedef -i en_US -f UTF-8 en_US.UTF-8"
+STANDALONE = f"""
+{LOCALE}
+export LANG=en_US.UTF-8 LC_ALL=en_US.UTF-8
+{APT} postgresql >/dev/null
+cd /etc/postgresql/*/main
+echo "listen_addresses = '*'" >conf.d/own.conf && chmod 644 conf.d/own.conf
+echo 'host shop shop {NETWORK} scram-sha-256' >>pg_hba.conf
+systemctl restart 'postgresql@*'
+"""
+OLD_HAPROXY = f"""
+{APT} haproxy >/dev/null
+cat >/etc/haproxy/haproxy.cfg <<END
+listen primary
+    bind *:5000
+    option httpchk GET /primary
+    default-server inter 1s fall 3 rise 1 check port 8008 on-marked-down shutdown-sessions
+    {"; ".join(f"server {node} {ADDRESS[node]}:5432" for node in bed.NODES)}
+END
+sed -i 's/; /\\n    /g' /etc/haproxy/haproxy.cfg
+systemctl restart haproxy
+"""
+DATA = """
+CREATE ROLE shop LOGIN PASSWORD 'short';
+CREATE DATABASE shop OWNER shop;
+ALTER SYSTEM SET random_page_cost = 1.5;
+SELECT pg_reload_conf();
+\\connect shop
+SET ROLE shop;
+CREATE TABLE orders (token uuid PRIMARY KEY);
+"""
+# All that an adoption changes of the old services.
+FINGERPRINT = """
+cd /; sha256sum /etc/postgresql/*/main/*.conf /var/lib/postgresql/*/main/*.conf /etc/default/etcd \
+    /etc/patroni/patroni.yml /etc/systemd/system/patroni.service /srv/pg/data/pg_hba.conf
+systemctl is-active patroni etcd firewalld
+"""
+PASSWORDS = "SELECT rolname, md5(rolpassword) FROM pg_authid WHERE rolpassword <> '' ORDER BY 1"
+STARTS = "journalctl -o cat -u patroni | grep -c 'LOG:  starting PostgreSQL'"
+
+
+@pytest.fixture
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Bare hosts, and the home directory of a user whose SSH configuration has their key."""
+    bed.testbed("down")
+    bed.up()
+    config = tmp_path / ".ssh" / "config"
+    config.parent.mkdir()
+    config.write_text(
+        f"Host *\nIdentityFile {ssh_key(bed.NAME)}\nUserKnownHostsFile {known_hosts(bed.NAME)}\n"
+    )
+    ssh = tmp_path / "ssh"  # OpenSSH ignores the variable HOME
+    ssh.write_text(f'#!/bin/sh\nexec /usr/bin/ssh -F {config} "$@"\n')
+    ssh.chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    return tmp_path
+
+
+def install(scripts: dict[str, str]) -> None:
+    def run(host: str) -> None:
+        bed.on(host, 'bash -ec "$(cat)"', stdin=scripts[host], timeout=deadlines.INSTALL)
+
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(run, scripts))
+
+
+def client(host: str, port: int) -> Client:
+    conninfo = f"host={ADDRESS[host]} port={port} user=shop password=short dbname=shop"
+    return Client(conninfo, "INSERT INTO orders VALUES ('{}')")
+
+
+def use_own_packages(folder: Path) -> None:
+    with (folder / "group_data" / "all.py").open("a") as file:
+        file.write('packages_source = "distribution"\npostgresql_min_free_mib = 256\n')
+
+
+def assert_nothing_is_lost(node: str, *clients: Client) -> None:
+    tokens = {*bed.sql(node, "\\connect shop\nTABLE orders").split()}
+    for each in clients:
+        assert each.acknowledged.keys() - tokens == set()
+
+
+def assert_is_a_cluster(folder: Path) -> None:
+    assert "checks passed" in pgha("check", folder=folder)
+    assert "This deploy changed nothing" in pgha("deploy", folder=folder)
+
+
+def test_a_standalone_server(home: Path) -> None:
+    folder, others = home / "shop", ("node2", "node3", "pgbackrest")
+    assert "runs no PostgreSQL" in pgha(
+        "adopt", "shop", "--from", ADDRESS["node1"], *OTHER_HOSTS, folder=home, status=1
+    )
+    install({"node1": STANDALONE})
+    bed.sql("node1", DATA)
+    before = bed.on("node1", FINGERPRINT, check=False), bed.sql("node1", PASSWORDS)
+    replicas = f"{ADDRESS['node2']},{ADDRESS['node3']}"
+    describe = ("adopt", "shop", "--from", ADDRESS["node1"], "--database", replicas, *OTHER_HOSTS)
+    assert "lacks the locale en_US.UTF-8" in pgha(*describe, folder=home, status=1)
+    install(dict.fromkeys(others, LOCALE))
+    use_own_packages(folder)
+    difference = pgha("adopt", "--preview", folder=folder)
+    for text in ("shop-node2: becomes a new replica", "limits end: host shop shop", "no checksums"):
+        assert text in difference
+    assert "was not confirmed" in pgha("adopt", folder=folder, status=1)
+
+    direct = client("node1", 5432)
+    with writing(direct):
+        pgha(*ADOPT, folder=folder)
+        direct.wait_for_write()
+    print(f"the adoption stopped writes for {direct.longest_pause():.1f} s")
+    assert bed.on("node1", STARTS) == "1"
+    assert bed.sql("node2", "SHOW random_page_cost") == "1.5"
+    assert_is_a_cluster(folder)
+
+    pooled = client("haproxy", bed.POOLED)
+    with writing(pooled):
+        pgha("switchover", "node2", folder=folder)
+        pooled.wait_for_write()
+        assert "pgha switchover shop-node1" in pgha(*UNDO, folder=folder, status=1)
+        pgha("switchover", "node1", folder=folder)
+    last = client("node1", 5432)
+    with writing(last):
+        pgha(*UNDO, folder=folder)
+        last.wait_for_write()
+    print(f"the undo stopped writes for {last.longest_pause():.1f} s")
+    assert_nothing_is_lost("node1", direct, pooled, last)
+    after = bed.on("node1", FINGERPRINT, check=False), bed.sql("node1", PASSWORDS)
+    assert ({*before[0].splitlines()} - {*after[0].splitlines()}, before[1]) == (set(), after[1])
+    assert bed.sql("node1", "TABLE pg_replication_slots") == ""
+    assert "was undone" in pgha("deploy", "-y", folder=folder, status=1)
+
+    with writing(last):  # a second time, which is killed in each phase
+        for phase in PHASES:
+            kill_after(phase, *ADOPT, folder=folder)
+        pgha(*ADOPT, folder=folder)
+        last.wait_for_write()
+    assert_is_a_cluster(folder)
+    assert_nothing_is_lost("node3", last)
+
+
+def old_members() -> list[str]:
+    """Return role and state of the members of the old cluster."""
+    listing = "patronictl -c /etc/patroni/patroni.yml list -f tsv | tail -n +2 | cut -f 4,5"
+    return sorted(bed.on("node1", listing, check=False, user="postgres").splitlines())
+
+
+def wait_for_old_cluster() -> str:
+    """Return the primary."""
+    healthy = ["Leader\trunning", "Replica\tstreaming", "Replica\tstreaming"]
+    bed.wait_until("the old cluster", lambda: old_members() == healthy, deadlines.REJOIN)
+    return next(node for node in bed.NODES if bed.sql(node, "SELECT pg_is_in_recovery()") == "f")
+
+
+def test_a_patroni_cluster_of_another_tool(home: Path) -> None:
+    folder, script = home / "shop", Path(__file__).with_name("old_patroni.sh").read_text()
+    peers = ",".join(f"{node}=http://{ADDRESS[node]}:2380" for node in bed.NODES)
+    members = {
+        node: f"address={ADDRESS[node]} name={node} network={NETWORK} peers={peers}\n{script}"
+        for node in bed.NODES
+    }
+    install({**members, "haproxy": OLD_HAPROXY})
+    primary = wait_for_old_cluster()
+    bed.sql(primary, DATA)
+    before = {node: bed.on(node, FINGERPRINT, check=False) for node in bed.NODES}
+    passwords = bed.sql(primary, PASSWORDS)
+    inodes = {node: bed.on(node, "stat -c %i.%W /srv/pg/data/PG_VERSION") for node in bed.NODES}
+    difference = pgha("adopt", "shop", "--from", ADDRESS["node3"], *OTHER_HOSTS, folder=home)
+    assert difference.count("keeps its data") == 3
+    assert "replaces its haproxy" in difference
+    use_own_packages(folder)
+
+    def assert_is_as_before() -> None:
+        assert wait_for_old_cluster() == primary
+        assert {node: bed.on(node, FINGERPRINT, check=False) for node in bed.NODES} == before
+        assert bed.sql(primary, PASSWORDS) == passwords
+        assert "pause" not in bed.on(primary, "patronictl -c /etc/patroni/patroni.yml show-config")
+
+    application = client("haproxy", bed.RW)
+    with writing(application):
+        kill_after("etcd", *ADOPT, folder=folder)
+        assert "is unfinished" in pgha("deploy", "-y", folder=folder, status=1)
+        pgha(*UNDO, folder=folder)
+        assert_is_as_before()
+        pgha(*ADOPT, folder=folder)
+        application.wait_for_write()
+    print(f"the adoption stopped writes for {application.longest_pause():.1f} s")
+    assert [bed.on(node, STARTS) for node in bed.NODES] == ["2"] * 3  # the old one, and ours
+    assert {
+        node: bed.on(node, "stat -c %i.%W /srv/pg/data/PG_VERSION") for node in inodes
+    } == inodes
+    assert bed.sql(primary, "SHOW work_mem") == "12MB"
+    assert_is_a_cluster(folder)
+
+    with writing(application):
+        for phase in UNDO_PHASES:
+            kill_after(phase, *UNDO, folder=folder)
+        pgha(*UNDO, folder=folder)
+        application.wait_for_write()
+        assert_is_as_before()
+        for phase in PHASES:
+            kill_after(phase, *ADOPT, folder=folder)
+        pgha(*ADOPT, folder=folder)
+        application.wait_for_write()
+    assert_is_a_cluster(folder)
+    assert_nothing_is_lost(primary, application)

@@ -1,0 +1,4 @@
+host: pgbackrest
+facts:
+  PgbackrestInfo: null
+noop: the deploy takes the first backup

@@ -1,0 +1,1 @@
+noop: this only prints the result

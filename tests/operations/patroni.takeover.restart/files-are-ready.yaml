@@ -1,0 +1,4 @@
+facts:
+  FilesAndUnits: {paths: desired}
+commands:
+- /var/lib/pgha-adopt/run take-over

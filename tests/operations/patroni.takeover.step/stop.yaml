@@ -1,0 +1,3 @@
+arguments: {title: Stop the replica, argument: stop}
+commands:
+- /var/lib/pgha-adopt/run stop
