@@ -6,8 +6,8 @@ from pyinfra import host
 
 from facts.haproxy import HaproxyChecks, HaproxySessions
 from facts.network import RoutedSessions, Session
-from operations import Commands, operation, packages, selinux
-from operations.util import files, services
+from operations import Commands, operation, packages
+from operations.util import files, selinux, services
 from operations.util.files import File
 from operations.util.reading import read
 from operations.util.wait import Seen, wait_until

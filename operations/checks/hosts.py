@@ -8,10 +8,11 @@ from facts.host import FreeSpace
 from facts.packages import PackageUpdates
 from facts.selinux import SelinuxDenials
 from facts.services import OutdatedServices
-from operations import packages, selinux
+from operations import packages
 from operations.checks.result import NOTHING, CheckResult
 from operations.packages import CLUSTER_SOFTWARE
 from operations.pgbackrest.repositories import local_directories
+from operations.util import selinux
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets

@@ -3,9 +3,10 @@
 Nothing here restarts a running member with systemctl: that could cause a failover.
 """
 
-from operations import pgbouncer, postgresql, record, run, selinux
+from operations import pgbouncer, postgresql, record, run
 from operations.patroni import dynamic_config, failover_slots, members, parameters, timeouts
 from operations.postgresql import databases
+from operations.util import selinux
 from pgha.cluster import Node
 from pgha.secrets import Secrets
 

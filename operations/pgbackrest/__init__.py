@@ -1,7 +1,8 @@
 """pgBackRest: WAL archiving, scheduled backups and their checks, and clones."""
 
-from operations import selinux, ssh_trust
+from operations import ssh_trust
 from operations.pgbackrest import clones, former, hosts, repositories, restore_test
+from operations.util import selinux
 from pgha.cluster import Node
 from pgha.secrets import Secrets
 

@@ -8,8 +8,8 @@ a backup, whatever it makes pgBackRest do.
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from operations import Commands, operation, selinux, ssh_trust
-from operations.util import files
+from operations import Commands, operation, ssh_trust
+from operations.util import files, selinux
 from operations.util.files import Directory, File
 from pgha.cluster import Cluster, Node
 from pgha.hosts import Host

@@ -20,9 +20,9 @@ from pyinfra.api.exceptions import ConnectError
 
 from facts.host import HostIdentity
 from facts.ssh import Keys, SshKeys
-from operations import Commands, operation, run, selinux
+from operations import Commands, operation, run
 from operations.ssh_trust import logins
-from operations.util import files
+from operations.util import files, selinux
 from operations.util.errors import readable, report_errors
 from operations.util.files import Directory, File
 from operations.util.reading import read

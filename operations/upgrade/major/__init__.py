@@ -15,13 +15,13 @@ from operations import (
     postgresql,
     record,
     run,
-    selinux,
     status,
     switchover,
 )
 from operations.patroni import dynamic_config, failover_slots
 from operations.postgresql import databases
 from operations.upgrade.major import members, trial, way_back
+from operations.util import selinux
 from operations.util.wait import wait_for_all
 from pgha.cluster import Node
 from pgha.major import MajorPlan, at_version
