@@ -24,7 +24,7 @@ from operations.etcd import auth as etcd_auth
 from operations.etcd import members as etcd
 from operations.monitoring import exporters, server
 from operations.packages import updates
-from operations.patroni import failover_slots
+from operations.patroni import failover_slots, takeover
 from operations.patroni import members as patroni
 from operations.pgbackrest import clones, repositories, restore_test
 from operations.pgbackrest import hosts as pgbackrest
@@ -34,8 +34,9 @@ from operations.upgrade.major import members as major_members
 from operations.upgrade.major import trial
 from operations.util import files
 from pgha.access import pg_hba, pg_ident
+from pgha.cluster import Node
 from pgha.patroni_config import dynamic_configuration
-from tests import harness
+from tests import harness, test_adopt
 from tests.clusters import (
     CA,
     ELSEWHERE,
@@ -132,6 +133,9 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     outcome = harness.run(keepalived.configure, with_virtual_ip)
     contents |= {("haproxy", path): text for path, text in outcome.files.items()}
     contents |= _monitoring(platform) | _upgrades(platform)
+    adopted = Node(test_adopt.CLUSTER, test_adopt.CLUSTER.host("node1"), test_adopt.PLATFORM)
+    part = takeover.Adoption("primary", test_adopt.running(), has_begun=False)
+    contents["node1", takeover.SCRIPT] = takeover.script(adopted, part)
     logical = {"cluster": {"postgresql_parameters": {"wal_level": "logical"}}, "facts": BARE}
     outcome = harness.run(failover_slots.configure, {**logical, "platform": platform})
     contents |= {("node1", path): text for path, text in outcome.files.items()}

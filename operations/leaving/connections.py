@@ -7,6 +7,7 @@ from pyinfra import inventory, state
 from pyinfra.api import Host as Connection
 from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors.ssh import SSHConnector
+from pyinfra.context import ctx_state
 
 from facts.membership import ConfiguredHosts
 from operations import run
@@ -43,7 +44,7 @@ def watch() -> None:
             _add(absent)
         state.limit_hosts = [each for each in hosts if _takes_part(each)]
 
-    state.init = init  # type: ignore[method-assign, assignment]
+    vars(ctx_state.get())["init"] = init
 
 
 def _find() -> list[Host]:

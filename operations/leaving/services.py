@@ -28,8 +28,10 @@ EMPTY = (
     'cd "$0" && rm -rf pg_tblspc/*/PG_"$(cat PG_VERSION 2>/dev/null)"_*'
     " && find . -xdev -mindepth 1 -delete"
 )
-# What restores and Patroni put beside the data directory.
-BESIDE_DATA = (".before-*Z", ".restore", ".restored", ".failed")
+# What restores, major upgrades and Patroni put beside the data directory.
+BESIDE_DATA = (
+    ".before-*Z", ".restore", ".restored", ".upgrade-old", ".upgrade-new", ".discarded-*", ".failed"
+)  # fmt: skip
 
 
 @operation("Stop {what}")
@@ -78,7 +80,7 @@ def data_directories(node: Node, parts: Collection[str]) -> list[str]:
     if platform.etcd_environment in present:  # preflight has compared its directory
         patterns.append(f"{cluster.etcd.data_dir}/member")
     if any("/pgha-check@" in path for path in present):
-        copies = ("data", "tablespaces", "dumps")
+        copies = ("data", "data.new", "tablespaces", "dumps")
         patterns += [f"{cluster.pgbackrest.restore_test_path}/{name}" for name in copies]
     return traces.matching(patterns) if patterns else []
 

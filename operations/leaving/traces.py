@@ -14,6 +14,7 @@ from operations.pgbackrest import clones, hosts, repositories
 from operations.pgbackrest.repositories import UNITS
 from operations.util.errors import readable
 from operations.util.reading import read
+from pgha import major, takeover
 from pgha.cluster import ETCDCTL, Node
 from pgha.tls import DIRECTORY
 
@@ -57,14 +58,16 @@ def of(node: Node) -> dict[str, Traces]:
         "pgbackrest": Traces(
             (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*"),
             (repositories.KEYS, clones.HOME,
+             f"{node.cluster.pgbackrest.restore_test_path}/upgrade-test*",
              "/var/lib/systemd/timers/stamp-pgbackrest-backup*@*.timer",
              "/var/lib/systemd/timers/stamp-pgha-check@*.timer"),
         ),
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
-             failover_slots.UNIT_FILE, hosts.SERVER_UNIT),
+             failover_slots.UNIT_FILE, hosts.SERVER_UNIT, f"{UNITS}/{major.UNIT}"),
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
-             f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml"),
+             f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
+             major.WORK, "/run/pgha-upgrade"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)
@@ -74,7 +77,7 @@ def of(node: Node) -> dict[str, Traces]:
              "/usr/local/sbin/pgha-*", "/etc/ssh/ssh_config.d/*-pgha*", system.SYSCTL,
              system.JOURNALD, system.LOGIND, system.WATCHDOG, *system.UPDATE_TOOLS,
              apt.NO_MAIN_CLUSTER.path, apt.PGDG_SOURCES),
-            ("/etc/sysusers.d/pgha-*.conf",),
+            ("/etc/sysusers.d/pgha-*.conf", takeover.DIRECTORY),
         ),
     }  # fmt: skip
 

@@ -13,7 +13,7 @@ from operations.preflight.confirm import require_confirmation
 from operations.secrets import secrets_are_new, secrets_to_deploy
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read, read_together
-from operations.util.run_state import once
+from operations.util.run_state import once, per_run
 from pgha import safety, versions
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -21,7 +21,7 @@ from pgha.secrets import Secrets
 from pgha.takeover import NOT_ADOPTED, OldHost, refusals
 from pgha.takeover.difference import difference
 
-_checked: set[str] = set()
+_checked = per_run(set[str])
 """The hosts that have passed `check`."""
 
 
@@ -51,8 +51,8 @@ def check() -> tuple[Node, Secrets, Adoption]:
         adoption = Adoption(_role(node, old, primary), old, has_begun=False)
         environment.refuse(node, readable(setup, "the setup"))
         _refuse_other_software(node, old, readable(others, "the other software"))
-    _checked.add(node.name)
-    if _checked >= hosts.keys():
+    _checked().add(node.name)
+    if _checked() >= hosts.keys():
         _announce(node.cluster, hosts, primary, adoption.has_begun)
     return node, secrets_to_deploy()[0], adoption
 
@@ -152,7 +152,8 @@ def check_undo() -> tuple[Node, Adoption]:
 @once
 def _confirm_undo(cluster: Cluster, primary: str, old: OldHost) -> None:
     if "replicated" in old["flags"] and "undoing" not in old["flags"]:
-        leader = safety.leader(read(PatroniStatus, on=primary, urls=cluster.rest_urls) or [])
+        members = read(PatroniStatus, on=primary, urls=cluster.rest_urls)
+        leader = safety.leader(members or [])
         if leader is None or leader.name != primary:
             raise ClusterError(
                 f"cannot undo the adoption: {primary} was the primary before it, and is not now",

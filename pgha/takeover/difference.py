@@ -67,7 +67,7 @@ def _locked_out(cluster: Cluster, server: Server) -> Iterator[str]:
     if roles := [role for role in server["md5_roles"] if role not in server["reserved_roles"]]:
         yield f"Roles with an MD5 password: {_names(roles)}. Set it again as scram-sha-256."
     if roles := [role for role in server["plain_clients"] if role not in server["reserved_roles"]]:
-        yield f"Clients with sslmode=disable. Connected without TLS now: {_names(roles)}."
+        yield f"Clients whose sslmode is disable. Connected without TLS now: {_names(roles)}."
     if server["reserved_roles"]:
         yield f"Clients that log in over the network as {_names(server['reserved_roles'])}."
     if server["running"]["ssl"] == "on":

@@ -150,12 +150,15 @@ def _subscribe_the_source(move: Move) -> None:
         f" GRANT pg_read_all_data TO {name};"  # to copy tables that are added later
         f" GRANT CONNECT ON DATABASE {name_of(move.copy.database)} TO {name}"
     )
-    # A managed service cannot be given the cluster's CA. SCRAM shows that the server has the role.
     login = {
         "host": cluster.haproxy.virtual_ip or ",".join(cluster.client_addresses),
         "port": str(cluster.haproxy.rw_port), "dbname": move.copy.database, "user": name,
         "password": password, "sslmode": "require",
     }  # fmt: skip
+    # A managed service cannot be given the cluster's CA. Channel binding takes its place: the other
+    # end of the TLS connection has to know the role's verifier. PostgreSQL 12 lacks this option.
+    if catalog.server(move.source.session)["version"] > 12:
+        login["channel_binding"] = "require"
     try:
         replication.subscribe(move.source, login, copies=False)
     except SessionError as error:

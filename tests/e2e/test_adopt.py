@@ -156,6 +156,12 @@ def test_a_standalone_server(home: Path) -> None:
     assert ({*before[0].splitlines()} - {*after[0].splitlines()}, before[1]) == (set(), after[1])
     assert bed.sql("node1", "TABLE pg_replication_slots") == ""
     assert "was undone" in pgha("deploy", "-y", folder=folder, status=1)
+    with writing(last):  # removes what the undo has left, and nothing of the old service
+        pgha("destroy", "--confirm", "shop", folder=folder)
+        last.wait_for_write()
+    assert {*before[0].splitlines()} <= {*bed.on("node1", FINGERPRINT, check=False).splitlines()}
+    assert_nothing_is_lost("node1", direct, pooled, last)
+    install(dict.fromkeys(others, LOCALE))
 
     with writing(last):  # a second time, which is killed in each phase
         for phase in PHASES:

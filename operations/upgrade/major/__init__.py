@@ -35,9 +35,7 @@ def try_on_copy(node: Node, version: int) -> None:
     """Test the upgrade on the repository host. No other host changes."""
     run.barrier("packages")
     if node.is_repository:
-        packages.install(
-            node=at_version(node, version), names=packages.needed(at_version(node, version))
-        )
+        packages.deploy(at_version(node, version))
     run.barrier("test the upgrade")
     if node.is_repository:
         trial.upgrade_copy(node=node, version=version)
@@ -142,7 +140,7 @@ def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
 
 def _configure_member(node: Node, secrets: Secrets) -> None:
     """Write the files that depend on the version, and start Patroni."""
-    pgbackrest.hosts.configure_database_host(node=node)
+    pgbackrest.hosts.configure_database_host(node=node, secrets=secrets)
     patroni.members.configure(node=node, secrets=secrets)
     selinux.label(node.platform, {node.cluster.postgresql.data_dir: selinux.DATABASE})
     failover_slots.configure(node=node)
