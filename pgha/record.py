@@ -25,7 +25,7 @@ FILE = f"{DIRECTORY}/applied.json"
 MOVE_HINT = 'see "Change a name, a port or a directory" in docs/maintenance.md'
 VERSION_HINT = (
     "Set postgresql_version = {}. Only day2/upgrade_major.py changes the major version, see"
-    " docs/upgrades.md."
+    " docs/upgrades.md. If this host has missed an undo, run day2/upgrade_undo.py again."
 )
 
 

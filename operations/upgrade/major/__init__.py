@@ -133,7 +133,9 @@ def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     if node.is_postgres and node.name != first:
         members.remove_files(node=old)
     wait_for_all()
-    if node.name == first:  # its plan lets the next run continue
+    if node.name == first and way_back.absent(node):
+        way_back.keep_plan()
+    elif node.name == first:  # its plan lets the next run continue
         members.remove_files(node=old)
     _finish(old, secrets)
 

@@ -14,7 +14,7 @@ from operations.secrets import require_secrets
 from operations.upgrade import readiness
 from operations.upgrade.major import trial
 from operations.upgrade.major.members import progress_of
-from operations.upgrade.major.way_back import discarded_data
+from operations.upgrade.major.way_back import absent, discarded_data
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read
 from operations.util.run_state import once
@@ -206,6 +206,7 @@ def plan_undo(node: Node) -> MajorPlan:
         )
     title = f"Return of {node.cluster.general.name} to PostgreSQL {plan.old}"
     rows = _undo_rows(node, plan, members)
+    rows += [("excluded", f"{name}: if it returns, run this again") for name in absent(node)]
     require_confirmation(node.cluster.general.name, ["", title, *table(rows)])
     return plan
 

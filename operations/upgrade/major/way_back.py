@@ -6,7 +6,7 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.as_owner import AS_OWNER
 from facts.etcd import EtcdValue
 from facts.patroni import PatroniConfig
-from operations import Commands, operation
+from operations import Commands, operation, run
 from operations.etcd import auth
 from operations.patroni.dynamic_config import patronictl
 from operations.patroni.members import stop_command
@@ -30,6 +30,17 @@ def discarded_data(node: Node, plan: MajorPlan) -> str:
 def note_undo() -> Commands:
     """Keep other commands from continuing the upgrade, in case this run is interrupted."""
     yield StringCommand(f"touch {WORK}/undo && sync {WORK}")
+
+
+def absent(node: Node) -> list[str]:
+    """Return the members that this run excludes."""
+    return [m.name for m in node.cluster.postgres_members if m.name not in run.active_hosts()]
+
+
+@operation("Keep the plan for the excluded members")
+def keep_plan() -> Commands:
+    """Allow deploys again. With the plan, another undo re-creates a member that returns."""
+    yield StringCommand(f"echo failed >{WORK}/state && rm -f {WORK}/undo && sync -f {WORK}")
 
 
 @operation("Stop PostgreSQL {plan.new}")
