@@ -161,7 +161,8 @@ SWITCHOVER = ("Pause pooled sessions", "Switch over")
 REMOVAL = (
     "Record the hosts that leave", *SWITCHOVER,
     "Stop HAProxy and PostgreSQL", "Drop the replication slots", "Remove etcd members",
-    "Delete the data", "Configure the firewall", "Configure Patroni", "Configure HAProxy",
+    "Delete the data", "deploy.py | Configure the firewall", "deploy.py | Configure Patroni",
+    "deploy.py | Configure HAProxy",
     "Remove the files of the services", "Remove the packages", "Remove the users",
 )  # fmt: skip
 
@@ -225,7 +226,8 @@ def test_a_lost_primary_leaves_and_the_repository_host_joins_etcd(
     assert etcd_members("node1") == ["node1", "node2", "pgbackrest"]
     require_forgotten(folder, "node3", "node1", "node2", "pgbackrest")
     # It returns with its old disk.
-    bed.testbed("up", "--hardened")
+    bed.docker("start", bed.container("node3"))
+    bed.wait_until("SSH", lambda: bed.on("node3", "ss -Hlnt sport 22", check=False))
     require_settled(folder)
     folder.inventory.write_text(listed)
     folder.run(f"{remove} -y")
