@@ -22,6 +22,8 @@ from pgha.tls import DIRECTORY
 HOST = "host"
 # The parts of a host in the order in which they stop: first what would report or route to the rest.
 PARTS = ("monitoring", "haproxy", "pgbackrest", "postgres", "etcd", HOST)
+# What the test of a major upgrade leaves beside the restored copy.
+UPGRADE_TEST = ("upgrade-test*", "pg_upgrade.out", "delete_old_cluster.sh", "update_extensions.sql")
 
 
 @dataclass(frozen=True)
@@ -58,7 +60,7 @@ def of(node: Node) -> dict[str, Traces]:
         "pgbackrest": Traces(
             (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*"),
             (repositories.KEYS, clones.HOME,
-             f"{node.cluster.pgbackrest.restore_test_path}/upgrade-test*",
+             *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
              "/var/lib/systemd/timers/stamp-pgbackrest-backup*@*.timer",
              "/var/lib/systemd/timers/stamp-pgha-check@*.timer"),
         ),

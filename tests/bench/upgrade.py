@@ -38,7 +38,6 @@ def main() -> None:
     bed.deploy()
     publish_updates(*BEHIND_THE_POOLS)
     rows = [measure("Minor releases", "upgrade", "-y")]
-    rows.append(measure("Reboot of the primary", "reboot", bed.primary(), "-y"))
     make_upgradable()
     pgha("backup")
     pgha(*MAJOR, "--test")
