@@ -99,6 +99,8 @@ def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     done. Without them, a run that continues the undo would stop the cluster again.
     """
     run.barrier("finish")
+    if node.is_repository:
+        finish.repeat_archive_check()
     if node.is_postgres and node.name != plan.host:
         finish.finish(node=node, plan=plan)
     run.barrier("print the result")

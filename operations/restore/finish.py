@@ -91,6 +91,13 @@ def _new_timeline(cluster: Cluster, plan: RestorePlan) -> int:
     return int((log or {}).get("timeline") or plan.highest + 1)
 
 
+@operation("Repeat a failed check of the archive")
+def repeat_archive_check() -> Commands:
+    """A check that was due while PostgreSQL was stopped has failed. The health checks follow."""
+    unit = "pgha-check@archive.service"
+    yield StringCommand(f"! systemctl -q is-failed {unit} || systemctl start {unit} || true")
+
+
 @operation("Remove the restore plan")
 def finish(node: Node, plan: RestorePlan) -> Commands:
     """Remove the plan and its files, and print the result on the restored host."""

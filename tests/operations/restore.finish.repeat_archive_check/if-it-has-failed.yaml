@@ -1,0 +1,3 @@
+host: pgbackrest
+commands:
+- '! systemctl -q is-failed pgha-check@archive.service || systemctl start pgha-check@archive.service || true'
