@@ -43,9 +43,9 @@ def set_aside(node: Node) -> Commands:
             yield StringCommand(f"{AS_OWNER}as_owner sh -c", *map(QuoteString, words))
         else:
             host.noop(f"{directory} has no backups")
-        kept = traces.matching([f"{directory}/destroyed-*Z"]) if state.is_executing else []
+        kept = traces.matching([f"{directory}/destroyed-*Z/backup"]) if state.is_executing else []
         for path in kept:
-            run.report(f"The backups stay in {path} on {node.name}.")
+            run.report(f"The backups stay in {path.removesuffix('/backup')} on {node.name}.")
 
 
 @operation("Delete the backups")
@@ -63,9 +63,11 @@ def delete(node: Node) -> Commands:
         run.report(f"{node.name} no longer has the keys of {names}: delete any backups there.")
     places = [each for path in directories for each in (path, f"{path}/destroyed-*Z")]
     stanzas = traces.matching([path for place in places for path in _patterns(cluster, place)])
-    if not stanzas:
+    # One of these is empty if its backups were moved back.
+    aside = traces.matching([f"{path}/destroyed-*Z" for path in directories])
+    if not (stanzas or aside):
         host.noop("there are no backups on this host")
         return
     kinds = [path.rpartition("/")[0] for path in stanzas]
-    above = sorted({path.rpartition("/")[0] for path in kinds}, reverse=True)
+    above = sorted({*aside, *(path.rpartition("/")[0] for path in kinds)}, reverse=True)
     yield StringCommand(remove_command(stanzas), "&&", rmdir_command([*kinds, *above]))

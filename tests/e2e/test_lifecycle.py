@@ -292,4 +292,5 @@ def test_destroy_deletes_the_backups_if_told_twice(
     folder: Folder, bare: dict[str, set[str]]
 ) -> None:
     folder.run('pgha destroy --delete-backups --confirm "pgha and its backups"')
-    assert {host: changes(bare, host) for host in bed.HOSTS} == dict.fromkeys(bed.HOSTS, [])  # noqa: RUF024
+    for host in bed.HOSTS:
+        assert changes(bare, host) == [], host

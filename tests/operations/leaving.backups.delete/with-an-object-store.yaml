@@ -8,8 +8,9 @@ facts:
     in turn:
     - [/etc/pgbackrest.conf]
     - [/data/pgbackrest/archive/pgha, /data/pgbackrest/backup/pgha]
+    - [/data/pgbackrest/destroyed-20260301T143000Z]
 commands:
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stop --force
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha --repo=2 --force stanza-delete
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha start
-- for path in /data/pgbackrest/archive/pgha /data/pgbackrest/backup/pgha ; do rm -rf "$path" || exit 1; done && for path in /data/pgbackrest/archive /data/pgbackrest/backup /data/pgbackrest ; do rmdir "$path" 2>/dev/null || true; done
+- for path in /data/pgbackrest/archive/pgha /data/pgbackrest/backup/pgha ; do rm -rf "$path" || exit 1; done && for path in /data/pgbackrest/archive /data/pgbackrest/backup /data/pgbackrest/destroyed-20260301T143000Z /data/pgbackrest ; do rmdir "$path" 2>/dev/null || true; done
