@@ -79,6 +79,9 @@ if [ -n "${{pid-}}" ]; then
     set -- "${{patroni%/*}}/$(echo "${{patroni##*/}}" | sed s/patroni/patronictl/)" \
       -c "$(tr '\0' '\n' <"$main" | tail -n 1)"
     printf 'patronictl %s\n' "$@"
+    # patronictl never gives up without its etcd, which an adoption replaces.
+    set -- timeout 30 "$@"
+    [ ! -e {DIRECTORY}/saved ] || [ -e {DIRECTORY}/undone ] || set -- true
     postgres "$@" show-config | grep -ix 'pause: true' | sed 's/^/paused /'
     postgres "$@" list -f tsv | tail -n +2 | while IFS=$(printf '\t') read -r _ name host _ state _; do
       echo "member $(getent ahostsv4 "${{host%:*}}" | sed -n '1s/ .*//p') $name $state"

@@ -11,15 +11,17 @@ from operations.patroni.takeover import Adoption, replaced_files
 from operations.preflight import changes, data, environment, lock, other_software
 from operations.preflight.confirm import require_confirmation
 from operations.secrets import secrets_are_new, secrets_to_deploy
+from operations.util import files
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read, read_together
 from operations.util.run_state import once, per_run
-from pgha import safety, versions
+from pgha import record, safety, versions
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.takeover import NOT_ADOPTED, OldHost, refusals
 from pgha.takeover.difference import difference
+from pgha.tls import CA_FILE
 
 _checked = per_run(set[str])
 """The hosts that have passed `check`."""
@@ -37,8 +39,11 @@ def check() -> tuple[Node, Secrets, Adoption]:
     requests = [changes.request(node), environment.request(node), other_software.request(node)]
     applied, setup, others = readable(read_together(requests), "the state")
     node = changes.add_hardware(node, readable(applied, "the record"))
-    changes.require_cluster(node, node.name, applied)
-    if applied.settings and (secrets_are_new() or not (primary or old["flags"])):
+    # Without its file, the record describes any Patroni or etcd, also that of another tool.
+    own = files.read([], also=[CA_FILE, record.FILE])["paths"]
+    if record.FILE in own:
+        changes.require_cluster(node, node.name, applied)
+    if own and (secrets_are_new() or not (primary or old["flags"])):
         raise ClusterError(
             f"{node.name} belongs to a cluster that pgha has deployed",
             "Use deploy.py, in the folder with its secrets file.",

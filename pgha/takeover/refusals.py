@@ -10,19 +10,21 @@ from pgha.takeover import OldHost, Server
 
 OLDEST = 17
 IMPORT = "Deploy a new cluster, and move the databases with `pgha import`."
+INSTEAD = "You can also move the databases to a new cluster with `pgha import`."
 
 
 def server_of(name: str, old: OldHost) -> Server:
     """Return the PostgreSQL of a host, if an adoption can stop it and start it again."""
     if old["servers"] != 1:
         raise ClusterError(
-            f"{name} runs {old['servers'] or 'no'} PostgreSQL servers",
-            f"An adoption needs exactly one that is running. Otherwise: {IMPORT}",
-        )
+            f"{name} runs {old['servers']} PostgreSQL servers" if old["servers"]
+            else f"{name} runs no PostgreSQL",
+            f"An adoption needs exactly one running server. {INSTEAD}",
+        )  # fmt: skip
     if not old["unit"]:
         raise ClusterError(
             f"PostgreSQL on {name} is not run by a systemd service",
-            f"Start it with its service, so that an undo can do the same. Otherwise: {IMPORT}",
+            f"Start it with its service, so that an undo can do the same. {INSTEAD}",
         )
     server = old["server"]
     if server is None:

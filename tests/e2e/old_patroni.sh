@@ -9,6 +9,7 @@ DEBIAN_FRONTEND=noninteractive apt-get -q -y -o Dpkg::Options::=--force-confold 
 systemctl unmask etcd patroni
 umask 022
 cat >/etc/default/etcd <<END
+NO_PROXY=*
 ETCD_NAME=$name
 ETCD_DATA_DIR=/var/lib/etcd/old
 ETCD_LISTEN_PEER_URLS=http://$address:2380

@@ -28,12 +28,14 @@ UNDO_PHASES = ("stop the replicas", "stop the primary", "put the files back", "s
 LOCALE = f"{APT} locales >/dev/null && localedef -i en_US -f UTF-8 en_US.UTF-8"
 STANDALONE = f"""
 {LOCALE}
-export LANG=en_US.UTF-8 LC_ALL=en_US.UTF-8
 {APT} postgresql >/dev/null
+version=$(ls /usr/lib/postgresql)
+pg_dropcluster --stop $version main
+pg_createcluster --locale en_US.UTF-8 $version main
 cd /etc/postgresql/*/main
 echo "listen_addresses = '*'" >conf.d/own.conf && chmod 644 conf.d/own.conf
 echo 'host shop shop {NETWORK} scram-sha-256' >>pg_hba.conf
-systemctl restart 'postgresql@*'
+systemctl restart postgresql@$version-main
 """
 OLD_HAPROXY = f"""
 {APT} haproxy >/dev/null
