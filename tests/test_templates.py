@@ -36,6 +36,7 @@ from operations.util import files
 from pgha.access import pg_hba, pg_ident
 from pgha.cluster import Node
 from pgha.patroni_config import dynamic_configuration
+from pgha.takeover import SCRIPT as ADOPT_SCRIPT
 from tests import harness, test_adopt
 from tests.clusters import (
     CA,
@@ -135,7 +136,7 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     contents |= _monitoring(platform) | _upgrades(platform)
     adopted = Node(test_adopt.CLUSTER, test_adopt.CLUSTER.host("node1"), test_adopt.PLATFORM)
     part = takeover.Adoption("primary", test_adopt.running(), has_begun=False)
-    contents["node1", takeover.SCRIPT] = takeover.script(adopted, part)
+    contents["node1", ADOPT_SCRIPT] = takeover.script(adopted, part)
     logical = {"cluster": {"postgresql_parameters": {"wal_level": "logical"}}, "facts": BARE}
     outcome = harness.run(failover_slots.configure, {**logical, "platform": platform})
     contents |= {("node1", path): text for path, text in outcome.files.items()}
