@@ -151,8 +151,11 @@ def create_stanza(node: Node) -> Commands:
         yield pgbackrest_command(cluster, "check")
     for repository in missing:
         say(f"taking the first full backup to repository {repository.name}")
+        service = repositories.service_name(repository)
         try:
-            yield from units.run(f"{repositories.service_name(repository)}@full.service")
+            yield from units.run(f"{service}@full.service")
+            # A backup that was due before the stanza existed has failed. This one replaces it.
+            yield StringCommand(f"systemctl reset-failed '{service}@*.service'")
         except ClusterError as error:  # the other repositories, HAProxy and monitoring can work
             run.report(f"\nERROR: {error}")
             run.exit_with(1)

@@ -11,3 +11,4 @@ commands:
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha check
 - systemctl start --no-block pgbackrest-backup@full.service
 - systemctl start --no-block pgbackrest-backup-offsite@full.service
+- systemctl reset-failed 'pgbackrest-backup-offsite@*.service'

@@ -5,5 +5,6 @@ facts:
 commands:
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha check
 - systemctl start --no-block pgbackrest-backup@full.service
+- systemctl reset-failed 'pgbackrest-backup@*.service'
 logs:
 - taking the first full backup to repository main

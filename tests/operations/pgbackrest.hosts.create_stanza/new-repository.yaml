@@ -15,5 +15,6 @@ commands:
 - 'tries=0; until cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stanza-create ; do tries=$((tries + 1)); [ $tries -lt 60 ] || exit 1; sleep 1; done'
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha check
 - systemctl start --no-block pgbackrest-backup-offsite@full.service
+- systemctl reset-failed 'pgbackrest-backup-offsite@*.service'
 logs:
 - taking the first full backup to repository offsite
