@@ -10,6 +10,7 @@ systemctl unmask etcd patroni
 umask 022
 cat >/etc/default/etcd <<END
 NO_PROXY=*
+no_proxy=*
 ETCD_NAME=$name
 ETCD_DATA_DIR=/var/lib/etcd/old
 ETCD_LISTEN_PEER_URLS=http://$address:2380
