@@ -33,7 +33,7 @@ def settings(old: OldHost, server: Server) -> dict[str, Any]:
         "postgresql_access_rules": [
             {"role": "all", "database": "all"}, *(direct if direct[0]["networks"] else ())
         ],
-        "postgresql_roles": {HEALTH: {}},
+        "postgresql_roles": {HEALTH: {"login": True}},  # an undo has disabled it
         "postgresql_databases": {HEALTH: {}},
     }  # fmt: skip
 
