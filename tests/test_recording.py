@@ -1,4 +1,4 @@
-"""The animated picture in the README."""
+"""The animated picture on the front page."""
 
 from xml.etree import ElementTree
 
@@ -20,5 +20,5 @@ def test_the_picture_shows_each_line() -> None:
     root = ElementTree.fromstring(picture([(1.0, "0:00  a < b & c"), (2.0, "0:01  d")]))  # noqa: S314
     svg = "{http://www.w3.org/2000/svg}"
     assert [text.text for text in root.iter(f"{svg}text")] == ["0:00  a < b & c", "0:01  d"]
-    (animation,) = root.iter(f"{svg}animateTransform")
-    assert len(animation.attrib["keyTimes"].split(";")) == 2
+    times = [animation.attrib["keyTimes"] for animation in root.iter(f"{svg}animate")]
+    assert times == ["0;0.0000", "0;0.1250"]

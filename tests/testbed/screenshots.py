@@ -7,14 +7,17 @@ import subprocess
 import sys
 import tempfile
 import time
+from dataclasses import replace
+from pathlib import Path
 
+from chaos import clients
 from pgha.metrics import PROMETHEUS_PORT
 from tests.testbed import control
 from tests.testbed.engine import docker
 from tests.testbed.hosts import hosts, selected
 
 IMAGES = control.ROOT / "docs" / "images"
-SIZES = {"live-page.png": (1100, 720), "live-page-phone.png": (500, 880)}
+SIZES = {"live-page.png": (1100, 670), "live-page-phone.png": (500, 880)}
 # Chromium's own services would only try to reach the internet.
 FLAGS = (
     *("--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--no-proxy-server"),
@@ -25,7 +28,7 @@ ALERT_SECONDS = 100  # until the alert for a lost host fires
 
 
 def main() -> int:
-    """Kill the primary's host, take the pictures, and start it again."""
+    """Kill the primary's host under load, take the pictures, and start it again."""
     browser = shutil.which("chromium") or shutil.which("google-chrome")
     if browser is None:
         print("error: there is no Chromium\n    HINT: Install it.", file=sys.stderr)
@@ -35,14 +38,15 @@ def main() -> int:
     killed = by_name[control.testbed_target(testbed).primary()].container
     url = f"http://{by_name['pgbackrest'].address}:{PROMETHEUS_PORT}/consoles/cluster.html"
     print(f"killing {killed}; its alert fires within {ALERT_SECONDS} s", flush=True)
-    docker("kill", killed)
-    try:
-        time.sleep(ALERT_SECONDS)
-        IMAGES.mkdir(exist_ok=True)
-        for name, (width, height) in SIZES.items():
-            take(browser, url, IMAGES / name, width, height)
-    finally:
-        docker("start", killed)
+    plan = replace(control.load_plan(testbed), nodes={}, writers=12, pause=0.05)
+    with tempfile.TemporaryDirectory() as folder, clients.load(plan, Path(folder) / "load"):
+        docker("kill", killed)
+        try:
+            time.sleep(ALERT_SECONDS)
+            for name, (width, height) in SIZES.items():
+                take(browser, url, IMAGES / name, width, height)
+        finally:
+            docker("start", killed)
     return 0
 
 
