@@ -136,7 +136,7 @@ test-all: test test-long test-backup test-alerts test-faults test-upgrades test-
 bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
 	$(BIN)/python -m tests.bench.deploy
 
-bench-failover: .venv/ready  ## measure failovers, 20 of each kind, and write docs/figures/failover.md
+bench-failover: .venv/ready  ## measure failovers, 20 of each kind, for docs/failure-modes.md
 	$(BIN)/python -m tests.bench.failover --no-fault 30
 	$(BIN)/python -m tests.bench.failover
 
@@ -147,14 +147,15 @@ bench-upgrade: export PGHA_TESTBED = pgha-bench
 bench-upgrade: .venv/ready  ## measure upgrades with 1 and 10 GB of data, for docs/upgrades.md
 	$(BIN)/python -m tests.bench.upgrade
 
-reference: .venv/ready  ## write docs/settings.md and the tables of docs/platforms.md from the code
+reference: .venv/ready  ## write the pages of settings, checks, alerts and systems from the code
 	$(BIN)/python -m pgha.settings.reference
 	$(BIN)/python -m pgha.platforms_page
+	$(BIN)/python -m tests.reference
 
 screenshots: .venv/ready  ## take the pictures of the live page, after `make demo`
 	$(BIN)/python -m tests.testbed.screenshots
 
-recording: .venv/ready  ## record `make demo` and a killed primary as an animated picture
+recording: .venv/ready  ## record a killed primary as an animated picture, after `make demo`
 	$(BIN)/python -m tests.testbed.recording
 
 clean:  ## remove the test containers, networks and images

@@ -3,7 +3,7 @@
 #   vagrant up && vagrant ssh-config > .vagrant/ssh-config
 #   pyinfra inventories/vagrant.py deploy.py
 #
-# inventories/vagrant.py has the same names and addresses. docs/contributors/rocky.md has the details.
+# inventories/vagrant.py has the same names and addresses. CONTRIBUTING.md has the commands.
 
 HOSTS = {
   "node1" => "192.168.56.11",

@@ -4,7 +4,7 @@
     pyinfra inventory.py verify.py -y --data verify_format=json
 
 Prints one line per check on stdout, and exits with a non-zero status if a check fails.
-docs/monitoring.md explains each check. A host that is down, or that has no sudo, fails its own
+docs/checks.md explains each check. A host that is down, or that has no sudo, fails its own
 checks and hides no other result.
 """
 

@@ -4,7 +4,7 @@
     pyinfra clusters/copy/inventory.py day2/clone.py -y --data target=... --data confirm=copy
 
 Deploy both clusters first, with `clone_source` here and `clone_readers` there: see "Clone a
-cluster" in docs/restore.md. The targets are those of day2/restore.py, and an interrupted run
+cluster" in docs/clone.md. The targets are those of day2/restore.py, and an interrupted run
 continues in the same way. The old database of this cluster is kept aside; its host names, passwords
 and archive do not change.
 """

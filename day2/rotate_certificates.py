@@ -16,7 +16,7 @@ host by host, the primary last. etcd members restart one at a time; all other se
 
 If a run is interrupted, run the same command again. Every step is written to the secrets file
 before any host changes, and no step starts before every host has completed the previous one. A
-deploy in between keeps the current step. See "Rotate the CA" in docs/security.md.
+deploy in between keeps the current step. See "Rotate the CA" in docs/secrets.md.
 """
 
 from pyinfra import local

@@ -1,40 +1,38 @@
 """All settings, with their defaults.
 
-Edit them here, or copy a line to clusters/<name>/group_data/all.py to change it for that cluster
-only. Then deploy.
+To change one, copy its line to group_data/all.py in your cluster's folder, and deploy.
 """
 
 # --- Cluster -----------------------------------------------------------------------------------
-cluster_name = "pgha"                       # also Patroni's scope and pgBackRest's stanza
-# Where clients connect from.
+cluster_name = "pgha"                       # This is also Patroni's scope and pgBackRest's stanza.
+# Only clients in these networks can connect to HAProxy and PgBouncer.
 cluster_client_networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]
 
-# What a commit waits for:
+# A commit waits for:
 #   quorum   One replica, so a failover loses no commits. If no replica is available, the primary
 #            continues alone, and its host has the only copy of new commits.
 #   strict   One replica, always. If no replica is available, writes stop.
 #   async    Nothing. A failover can lose the latest commits.
 cluster_durability = "quorum"
 
-# How soon a failure is detected. This profile sets all timings below that are None.
-#   fast     for hosts in one local network
-#   relaxed  for slow or distant networks
+# This profile sets all timings that are None, and so how soon a failure is detected:
+#   fast     Use it for hosts in one region.
+#   relaxed  Use it for slow or distant networks.
 cluster_timing = "fast"
 
 # The first deploy creates this file beside the inventory. Keep a copy in a safe place, not in git.
 secrets_file = "secrets.yml"
-# A command that prints the secrets, to use instead of the file: "sops -d secrets.sops.yml"
+# This command prints the secrets, and replaces the file. Example: "sops -d secrets.sops.yml".
 secrets_command = ""
 
 # --- PostgreSQL --------------------------------------------------------------------------------
-postgresql_version = 18
-postgresql_port = 5432                      # on the database hosts; clients use HAProxy's ports
-postgresql_data_dir = "/data/pgdata"        # must not be a mount point: restores rename it
-postgresql_min_free_mib = 2048              # deploys refuse a new host with less free disk space
-postgresql_max_slot_wal_keep_mib = 4096     # most WAL that is kept for a replica or subscriber
-# clusters/<name>/group_data/all.py only lists what differs. None removes a parameter.
-# shared_buffers, work_mem and others that are missing here follow the memory, cores and disk of the
-# smallest database host. Every deploy prints them before it changes them.
+postgresql_version = 18                     # To change it later, run `pgha upgrade --major`.
+postgresql_port = 5432                      # PostgreSQL listens here. Clients use HAProxy's ports.
+postgresql_data_dir = "/data/pgdata"        # It must not be a mount point: restores rename it.
+postgresql_min_free_mib = 2048              # Deploys refuse a new host with less free disk space.
+postgresql_max_slot_wal_keep_mib = 4096     # A replication slot retains at most this much WAL.
+# Your parameters for postgresql.conf are merged with these defaults; None removes one. Unless you
+# set them, shared_buffers, work_mem and some others follow the smallest database host.
 postgresql_parameters = {
     "max_connections": 200,
     "checkpoint_timeout": "15min",
@@ -50,8 +48,8 @@ postgresql_parameters = {
 }
 
 # --- Roles and databases -----------------------------------------------------------------------
-# Deploys create and update these. An entry that you delete here stays in PostgreSQL; to drop it,
-# set it to {"state": "absent"}. Passwords are in the secrets file: `pgha password` prints them.
+# Deploys create and update these roles. An entry that you delete here stays in PostgreSQL; to drop
+# it, set it to {"state": "absent"}. `pgha password` prints the passwords.
 postgresql_roles = {
     "app": {},
     # "reporting": {"connection_limit": 5, "parameters": {"statement_timeout": "5min"}},
@@ -59,8 +57,8 @@ postgresql_roles = {
     # "alice": {"member_of": ["analysts", "pg_monitor"]},
     # "debezium": {"replication": True},                  # for logical replication, see "slots"
 }
-# Only the owner can connect to a database, and the roles that its entry names. "read" and "write"
-# are for all tables of a schema, also those created later; "write" includes "read".
+# Deploys create and update these databases. Only the owner and the roles in an entry can connect.
+# "read" and "write" cover all tables of a schema, also future ones; "write" includes "read".
 postgresql_databases = {
     "app": {"owner": "app"},
     # "shop": {
@@ -72,104 +70,128 @@ postgresql_databases = {
     #     "slots": {"debezium": {}},                      # logical replication slots by name
     # },
 }
-# pg_hba.conf: who can log in to which database; "method" is scram, cert or ldap. A rule is for
-# clients that connect through HAProxy. With "networks", it is for clients in these networks that
-# connect to the database hosts directly. "all" does not include roles that have their own rules.
+# These rules become pg_hba.conf; "method" is scram, cert or ldap. A rule applies to clients of
+# HAProxy or, with "networks", to clients that connect to the database hosts directly. "all" does
+# not include roles that have their own rules.
 postgresql_access_rules = [
     {"role": "all", "database": "all", "method": "scram"},
     # {"role": "reporting", "database": "shop", "networks": ["10.1.0.0/16"], "method": "scram"},
 ]
-postgresql_ldap = {}                        # as in pg_hba.conf: {"ldapserver": "ldap.example.com"}
-# Packages of other extensions than pg_cron, pgaudit, postgis and vector: ["postgresql-18-hypopg"]
+postgresql_ldap = {}                        # Rules with the method ldap use these options.
+# The next deploy installs these packages of extensions. It finds those of pg_cron, pgaudit, postgis
+# and vector by itself.
 postgresql_packages = []
 
 # --- HAProxy -----------------------------------------------------------------------------------
-haproxy_rw_port = 5000                      # writes, to the primary
-haproxy_ro_port = 5001                      # reads, to the replicas
-haproxy_stats_port = 7000                   # statistics, on 127.0.0.1 only
-haproxy_virtual_ip = None                   # "10.0.0.30": one address for several HAProxy hosts
-haproxy_max_connections = 4000              # client sessions on each port of an HAProxy host
-haproxy_check_ms = None                     # time between health checks: fast 1000, relaxed 2000
-haproxy_ro_max_lag_mib = 64                 # a replica that lags more gets no new connections
-haproxy_ro_fallback = "primary"             # primary | none: where reads go without a replica
+haproxy_rw_port = 5000                      # This port leads to the primary.
+haproxy_ro_port = 5001                      # This port leads to the replicas.
+haproxy_stats_port = 7000                   # HAProxy serves its statistics here, on 127.0.0.1.
+haproxy_virtual_ip = None                   # This address moves between the HAProxy hosts.
+haproxy_max_connections = 4000              # Each port of a host accepts this many sessions.
+# HAProxy checks the members at this interval (fast 1000, relaxed 2000).
+haproxy_check_ms = None
+haproxy_ro_max_lag_mib = 64                 # A replica that lags more gets no new sessions.
+# Without a replica, reads go to the primary, or to none.
+haproxy_ro_fallback = "primary"
 
-# --- PgBouncer: pooled connections, on the HAProxy hosts ---------------------------------------
-# Clients connect to the database "app" for the primary, and to "app_ro" for the replicas.
+# --- PgBouncer: it pools connections, on the HAProxy hosts -------------------------------------
+# On this port, the database "app" leads to the primary, and "app_ro" to the replicas.
 pgbouncer_port = 6432
-# Most connections to PostgreSQL for each HAProxy host, database and role. It is lowered if all
-# pools together could use more than 90 % of max_connections.
+# Each HAProxy host opens at most this many connections to PostgreSQL per database and role. The
+# deploy lowers it if all pools together could use more than 90 % of max_connections.
 pgbouncer_pool_size = 20
-# How long clients wait for a free connection, or for a new primary, before they get an error.
+# Clients wait this long for a free connection or a new primary, and then get an error.
 pgbouncer_query_wait_seconds = 60
 
-# --- Backups: schedules are OnCalendar expressions of systemd, "" is never ---------------------
-pgbackrest_repository_path = "/data/pgbackrest"           # on the repository host
-pgbackrest_retention_days = 14              # you can restore to any time within these days
-pgbackrest_full_schedule = "Sun 01:00"
+# --- Backups: schedules are OnCalendar expressions of systemd, and "" means never --------------
+# The repository host keeps backups and WAL in this directory.
+pgbackrest_repository_path = "/data/pgbackrest"
+# You can restore to any time within these days. The next backup deletes what is older.
+pgbackrest_retention_days = 14
+pgbackrest_full_schedule = "Sun 01:00"      # A full backup copies all data.
+# A differential backup copies what has changed since the last full one.
 pgbackrest_diff_schedule = "Mon..Sat 01:00"
+# An incremental backup copies what has changed since the last backup of any kind.
 pgbackrest_incr_schedule = ""
-pgbackrest_process_max = None               # None is half of a host's cores, but at least 2
-pgbackrest_repositories = []                # see "Add a repository" in docs/backups.md
-clone_readers = []                          # see "Clone a cluster" in docs/restore.md
-clone_source = None
-pgbackrest_transport = "ssh"                # ssh | tls: how hosts reach the repository
-pgbackrest_tls_port = 8432
+# Backups and restores use this many processes. None is half of a host's cores, but at least 2.
+pgbackrest_process_max = None
+# Additional repositories get all WAL, and backups of their own. The next deploy takes the first
+# one. See "Add a repository" in docs/backups.md.
+pgbackrest_repositories = []
+# These hosts of other clusters can read the backups. See "Clone a cluster" in docs/clone.md.
+clone_readers = []
+clone_source = None                         # `pgha clone` reads the backups of this repository.
+pgbackrest_transport = "ssh"                # Hosts reach the repository over ssh or tls.
+pgbackrest_tls_port = 8432                  # pgBackRest listens here if the transport is tls.
 
-# --- Backup checks, on the repository host -----------------------------------------------------
-pgbackrest_check_schedule = "*:35"          # archive a WAL segment as a test
-pgbackrest_verify_schedule = "Wed 03:00"    # read and verify all files in this repository
-pgbackrest_restore_test_schedule = "Sat 03:00"            # restore the latest backup
-pgbackrest_restore_test_path = "/data/pgha-restore-test"  # needs space for a copy of all data
-# Optional: a query in the first database of the copy, and the result that it must have:
-# "SELECT count(*) > 1000 FROM orders" and "t".
+# --- Backup checks: they run on the repository host --------------------------------------------
+pgbackrest_check_schedule = "*:35"          # This check archives a WAL segment as a test.
+pgbackrest_verify_schedule = "Wed 03:00"    # This check reads and verifies all backups and WAL.
+# This check restores the newest backup.
+pgbackrest_restore_test_schedule = "Sat 03:00"
+# Restore tests need space for a copy of all data in this directory.
+pgbackrest_restore_test_path = "/data/pgha-restore-test"
+# Restore tests run this query in the first database. Example: "SELECT count(*) > 1000 FROM orders".
 pgbackrest_restore_test_query = ""
-pgbackrest_restore_test_expected = ""
-pgbackrest_metrics_path = "/var/lib/pgha/metrics"         # for Prometheus' node_exporter
+pgbackrest_restore_test_expected = ""       # The test fails if the query returns anything else.
+# The checks write their results to this directory, for node_exporter.
+pgbackrest_metrics_path = "/var/lib/pgha/metrics"
 
-# --- Metrics and alerts for Prometheus: see "Monitor the cluster" in docs/monitoring.md ----------
-monitoring_networks = []                    # where your own Prometheus runs: ["10.2.0.0/24"]
-monitoring_page_networks = []               # can read the live page and Prometheus without a login
-monitoring_retention_days = 90              # of metrics, on the inventory's monitoring host
-monitoring_alertmanager_file = ""           # path of your alertmanager.yml; "" sends no alerts
+# --- Monitoring: see "Monitor the cluster" in docs/monitoring.md -------------------------------
+monitoring_networks = []                    # Your own Prometheus can read metrics from here.
+# Clients in these networks can read the live page and Prometheus without a login.
+monitoring_page_networks = []
+monitoring_retention_days = 90              # The monitoring host keeps metrics this long.
+monitoring_alertmanager_file = ""           # Without this file, Alertmanager sends no messages.
 
-# --- Health checks (pgha check) fail above these values -----------------------------------------
-verify_max_lag_mib = 16                     # lag of a replica
-verify_max_backup_age_hours = 30            # of the last backup; longer than gaps in the schedule
-verify_max_restore_test_age_days = 9        # of the last restore test and verification
-verify_max_archive_backlog_mib = 512        # WAL that is not archived yet
-verify_max_archive_backlog_minutes = 10
-verify_format = "table"                     # table | json
+# --- Health checks: `pgha check` fails above these limits --------------------------------------
+verify_max_lag_mib = 16                     # A replica may lag this much.
+# The newest backup may be this old. Set it higher than the longest gap in the schedules.
+verify_max_backup_age_hours = 30
+# The last restore test and verification may be this old.
+verify_max_restore_test_age_days = 9
+verify_max_archive_backlog_mib = 512        # This much WAL may wait to be archived.
+verify_max_archive_backlog_minutes = 10     # WAL may wait this long to be archived.
+verify_format = "table"                     # The results are printed as a table, or as json.
 
 # --- TLS ---------------------------------------------------------------------------------------
-tls_certificate_days = 397                  # deploys renew certificates after two thirds of this
-tls_ca_days = 3650
-# DNS names of the HAProxy hosts or the virtual IP, for clients that verify the server's name.
-tls_client_names = []                       # ["db.example.com"]
+# New certificates are valid this long. Deploys renew them after two thirds of it.
+tls_certificate_days = 397
+tls_ca_days = 3650                          # A new CA is valid this long.
+tls_client_names = []                       # Clients can verify the server under these DNS names.
 
 # --- Packages ----------------------------------------------------------------------------------
-# Which package repositories the hosts get. With none, they need to have them already.
-packages_source = "pgdg"                    # pgdg | distribution | none
-packages_locked = False                     # True: system upgrades skip the cluster's packages
-# Mirrors need the same directories and signing keys.
+# Hosts get PGDG's repository with "pgdg". "distribution" uses the system's packages, and "none"
+# leaves the repositories to you. Installed packages stay.
+packages_source = "pgdg"
+packages_locked = False                     # If True, system upgrades skip the cluster's packages.
+# Debian and Ubuntu get PGDG's packages here. A mirror needs the same directories and signing keys.
 packages_pgdg_apt_url = "https://apt.postgresql.org/pub/repos/apt"
+# Enterprise Linux gets PGDG's packages here.
 packages_pgdg_yum_url = "https://download.postgresql.org/pub/repos/yum"
+# Enterprise Linux gets EPEL's packages here.
 packages_epel_url = "https://dl.fedoraproject.org/pub/epel"
 
 # --- Patroni -----------------------------------------------------------------------------------
-patroni_rest_port = 8008
-patroni_namespace = "/service/"
-# In seconds. ttl is the lifetime of the leader lock: if the primary's host fails, writes stop for
-# about that long. loop_wait + 2 * retry_timeout must be less than ttl.
-patroni_ttl = None                          # fast 20, relaxed 45
-patroni_loop_wait = None                    # fast 3, relaxed 10
-patroni_retry_timeout = None                # fast 5, relaxed 15
-patroni_maximum_lag_on_failover = 1048576   # bytes of WAL that a new primary may lack (async)
+patroni_rest_port = 8008                    # Patroni's REST API listens here.
+patroni_namespace = "/service/"             # Patroni's keys in etcd begin with this prefix.
+# The leader lock expires after this many seconds (fast 20, relaxed 45). If the primary's host is
+# lost, writes stop for about as long. It must exceed loop_wait + 2 * retry_timeout.
+patroni_ttl = None
+# Patroni checks PostgreSQL and renews the lock at this interval, in seconds (fast 3, relaxed 10).
+patroni_loop_wait = None
+# Patroni retries a request to etcd for this many seconds (fast 5, relaxed 15).
+patroni_retry_timeout = None
+# With "async" durability, a replica that lacks more bytes of WAL is not promoted.
+patroni_maximum_lag_on_failover = 1048576
 
 # --- etcd --------------------------------------------------------------------------------------
-etcd_client_port = 2379
-etcd_peer_port = 2380
-etcd_data_dir = "/var/lib/etcd/pgha"
-etcd_heartbeat_ms = None                    # fast 100, relaxed 300
-etcd_election_ms = None                     # fast 1000, relaxed 3000
-etcd_quota_mib = 2048
-etcd_compaction_retention = "1h"
+etcd_client_port = 2379                     # Patroni connects to etcd here.
+etcd_peer_port = 2380                       # etcd members connect to each other here.
+etcd_data_dir = "/var/lib/etcd/pgha"        # etcd keeps its data in this directory.
+# etcd's leader sends heartbeats at this interval (fast 100, relaxed 300).
+etcd_heartbeat_ms = None
+# Members elect a new leader after this time without a heartbeat (fast 1000, relaxed 3000).
+etcd_election_ms = None
+etcd_quota_mib = 2048                       # etcd refuses writes when it has reached this size.
+etcd_compaction_retention = "1h"            # etcd keeps old revisions this long.

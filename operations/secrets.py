@@ -20,7 +20,7 @@ from pgha.secret_store import Source
 from pgha.secrets import Secrets
 from pgha.tls import CertificateAuthority, client_certificate, new_ca, utc_now
 
-SECRETS_LOST = 'See "The secrets file is lost" in docs/security.md.'
+SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
 
 
 @cache

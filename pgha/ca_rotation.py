@@ -26,7 +26,7 @@ from pgha.errors import ClusterError
 from pgha.tls import CA_FILE, NEW_CA_HINT, CertificateAuthority
 
 PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----\n.+?\n-----END \1-----", re.DOTALL)
-ROTATION_HINT = 'See "Rotate the CA" in docs/security.md.'
+ROTATION_HINT = 'See "Rotate the CA" in docs/secrets.md.'
 COMMAND = "pyinfra inventory.py day2/rotate_certificates.py -y"
 
 

@@ -29,7 +29,7 @@ def _releases() -> str:
             notes.append("no metrics of PgBouncer's pools")
         state, postgresql = f"**{release.support}**", release.postgresql or "none"
         rows.append((release.name, state, postgresql, "; ".join(notes)))
-    return _table(("system", "state", "its own PostgreSQL", "notes"), rows)
+    return _table(("System", "State", "Its own PostgreSQL", "Notes"), rows)
 
 
 def _versions() -> str:
@@ -37,12 +37,12 @@ def _versions() -> str:
     for program in Program:
         newer = (f"{version} for PostgreSQL {major}" for major, version in program.newer.items())
         limits = (
-            f"before {listed(feature.since)}: {feature.without}"
+            f"Before {listed(feature.since)}: {feature.without}"
             for feature in Feature
             if feature.program is program
         )
         rows.append((program.title, "; ".join((program.oldest, *newer)), "<br>".join(limits)))
-    return _table(("program", "oldest version", "what older versions lack"), rows)
+    return _table(("Program", "Oldest version", "What older versions lack"), rows)
 
 
 def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:

@@ -70,7 +70,7 @@ def etcd_start(
             f"{host} has no etcd data, and the existing cluster ({', '.join(formed)})"
             " has no quorum",
             "Start the other etcd members first. If they are lost,"
-            ' see "etcd has lost its quorum" in docs/troubleshooting.md.',
+            ' see "etcd has lost its quorum" in docs/etcd.md.',
         )
     return "first start"
 

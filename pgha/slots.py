@@ -17,7 +17,7 @@ If one of them does not exist, it was lost. A new one would silently skip all ch
 a deploy never creates it again. Like the database, this parameter survives failovers and restores.
 """
 
-LOST_HINT = 'See "A replication slot is lost" in docs/databases.md.'
+LOST_HINT = 'See "A replication slot is lost" in docs/troubleshooting.md.'
 
 
 def names(cluster: Cluster) -> list[str]:

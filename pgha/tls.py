@@ -28,7 +28,7 @@ BACKDATED = timedelta(hours=1)
 MAX_CLOCK_DIFFERENCE = timedelta(minutes=5)
 # ub-common-name in RFC 5280, appendix A.
 COMMON_NAME_LIMIT = 64
-NEW_CA_HINT = 'See "The CA has expired, or its key is lost" in docs/security.md.'
+NEW_CA_HINT = 'See "The CA has expired, or its key is lost" in docs/secrets.md.'
 
 # --- identities -------------------------------------------------------------------------------
 

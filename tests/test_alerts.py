@@ -159,7 +159,29 @@ def test_every_alert_says_what_to_do() -> None:
     assert len({rule["alert"] for rule in ALERTS}) == len(ALERTS) >= 25
     for rule in ALERTS:
         assert rule["labels"]["severity"] in ("warning", "critical")
-        assert rule["annotations"].keys() == {"summary", "impact", "runbook"}
+        assert [*rule["annotations"]] == ["summary", "condition", "impact", "action", "runbook"]
+
+
+@pytest.mark.parametrize(
+    ("networks", "address"), [([], "localhost"), (["10.2.0.0/24"], "10.0.0.41")]
+)
+def test_each_alert_links_to_its_entry_on_the_monitoring_host(
+    networks: list[str], address: str
+) -> None:
+    given = cluster_with(monitoring_page_networks=networks)
+    hosts = [
+        replace(h, groups=h.groups | {"monitoring"}) if h.is_repository else h for h in given.hosts
+    ]
+    given = replace(given, hosts=tuple(hosts))
+    page = server.alerts_page(given)
+    rules = [rule for g in yaml.safe_load(server.alerts(given))["groups"] for rule in g["rules"]]
+    assert len(rules) == len(ALERTS)
+    for rule in rules:
+        url, _, anchor = rule["annotations"]["runbook_url"].partition("#")
+        assert url == f"http://{address}:9090/consoles/alerts.html"
+        assert f'<section id="{anchor}">' in page
+    assert "<code>pgha deploy --phases certificates</code>" in page
+    assert "{{" not in page  # Prometheus would evaluate it
 
 
 def test_a_cluster_without_synchronous_replicas_has_no_alert_for_them() -> None:

@@ -152,7 +152,7 @@ def test_periods_that_overlap_are_counted_once() -> None:
 def test_goals_compare_medians() -> None:
     figures = Figures([100.0, 120.0], [200.0, 140.0], {3: [ROUND]}, {"etcd": 9.0}, demo=231.0)
     records = [Record("switchover", {"outage": outage}) for outage in (1, 4, 2)]
-    page = tables.page(figures, goals.table(figures, records))
+    page = tables.page(figures) + goals.table(figures, records)
     assert "| 4.6 times only connecting | 2 times | 2.0 times | met |" in page
     assert "| 4 times | 3.3 times | met |" in page
     assert "| 230 s | 231 s | **missed** |" in page

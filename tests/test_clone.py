@@ -81,4 +81,4 @@ def test_refuses_invalid_settings(name: str, value: Any, problem: str) -> None:
     with pytest.raises(ClusterError) as error:
         cluster_with(**{f"clone_{name}": value})
     assert problem in str(error.value)
-    assert "docs/restore.md" in str(error.value)
+    assert "docs/clone.md" in str(error.value)

@@ -8,6 +8,7 @@ import re
 import tomllib
 from pathlib import Path
 
+import tests.reference
 from operations.checks import CHECKS
 from pgha import platforms_page, record
 from pgha.settings import reference
@@ -68,12 +69,11 @@ def test_the_site_lists_every_page() -> None:
     assert sorted(f"docs/{page}" for page in listed) == sorted(PAGES)
 
 
-def test_the_documentation_explains_every_health_check() -> None:
-    text = (ROOT / "docs/monitoring.md").read_text().partition("## Find a log")[0]
-    rows = re.findall(r"^\| `(\w+)` \|", text, re.MULTILINE)
-    assert rows == ["hosts", *(check.name for check in CHECKS)], (
-        "the table in docs/monitoring.md needs a row for each check, in the order of CHECKS"
-    )
+def test_the_pages_of_checks_and_alerts_are_current() -> None:
+    for path, page in tests.reference.PAGES.items():
+        assert path.read_text() == page(), "run `make reference`"
+    assert PAGES["docs/checks.md"][1:] == ["hosts", *(check.name for check in CHECKS)]
+    assert {rule["alert"] for rule in ALERTS} < {*PAGES["docs/alerts.md"]}
 
 
 def test_the_page_of_settings_is_current() -> None:

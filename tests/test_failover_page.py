@@ -79,9 +79,6 @@ def test_goals_ignore_trials_that_shared_the_machine() -> None:
     page = failover_page.page([*records, shared])
     assert row(page, "switchover, write port")[1:5] == ["1", "1.5", "1.5", "1.5"]
     assert row(page, "switchover |")[1] == "2"
-    table = "| `switchover` | a | b | | drill |\n"
-    assert "| 1.5 / 1.5 |" in failover_page.with_figures(table, [*records, shared])
-    assert "| 9.0 / 9.0 |" in failover_page.with_figures(table, [shared])
 
 
 def test_the_latest_trials_are_those_of_one_day() -> None:
@@ -98,18 +95,28 @@ def test_only_faults_with_trials_have_a_row() -> None:
 
 
 def test_failure_modes_receive_the_figures_of_their_fault() -> None:
-    table = "| fault | does | sees | figures | |\n| `switchover` | a | b | | drill |\n"
-    table += "| `other` | a | b | | |"
-    records = [Record("switchover", trial(outage=n)) for n in (1.0, 2.0, 4.0)]
+    table = "| fault | does | figures |\n| `switchover` | a | |\n| `other` | a | |"
+    records = [Record("switchover", trial(outage=n)) for n in (1.0, 2.0)]
+    records.append(Record("switchover", trial(outage=4.0), by="tests"))
     filled = failover_page.with_figures(table, records)
-    assert "| `switchover` | a | b | 2.0 / 4.0 | drill |" in filled
-    assert "| `other` | a | b | | |" in filled
+    assert "| `switchover` | a | 2.0 / 4.0<br>3 trials |" in filled
+    assert "| `other` | a | |" in filled
     assert failover_page.with_figures(filled, records) == filled
 
 
-def test_failure_modes_keep_words_instead_of_figures() -> None:
-    table = "| `switchover` | a | b | as long as the fault | drill |\n"
-    assert failover_page.with_figures(table, [Record("switchover", trial())]) == table
+def test_a_fault_that_lasts_as_long_as_the_test_has_no_figure() -> None:
+    table = "| `two-hosts-killed` | a | As long as the fault |\n"
+    records = [Record("two-hosts-killed", trial(outage=40.0)), Record("switchover", trial())]
+    assert failover_page.with_figures(table, records) == table
+    assert "two-hosts-killed" not in failover_page.plot(records)
+    assert "switchover" in failover_page.plot(records)
+
+
+def test_the_summary_admits_lost_writes() -> None:
+    lost = trial(violations={NO_LOSS: ["write 7 is lost"]})
+    text = failover_page.summary([Record("switchover", trial()), Record("switchover", lost)])
+    assert "2 faults, 4,000 acknowledged writes, 1 lost" in text
+    assert f'In 1 of them, the rule "{NO_LOSS}" was broken' in text
 
 
 def test_load_without_a_fault_has_its_own_table() -> None:
@@ -130,7 +137,6 @@ def test_records_are_read_as_they_were_saved(tmp_path: Any, monkeypatch: Any) ->
 
 def test_pages_are_what_the_recorded_figures_generate() -> None:
     records = failover_page.read()
-    figures = failover_page.page(records).partition("## Goals")[2]
-    assert failover.PAGE.read_text().partition("## Goals")[2] == figures
+    assert failover.CHART.read_text() == failover_page.plot(records)
     modes = failover.FAILURE_MODES.read_text()
     assert failover_page.with_figures(modes, records) == modes

@@ -49,7 +49,7 @@ def test_docs_have_a_row_for_every_fault() -> None:
     page = Path("docs/failure-modes.md").read_text()
     rows = {line.split("`")[1]: line for line in page.splitlines() if line.startswith("| `")}
     assert rows.keys() == FAULTS.keys()
-    in_drills = {name for name, line in rows.items() if line.endswith("| drill |")}
+    in_drills = {name for name, line in rows.items() if "*(drill)*" in line}
     assert in_drills == {name for name, fault in FAULTS.items() if fault.drill}
 
 

@@ -90,7 +90,7 @@ REFUSED: dict[str, tuple[dict[str, str], str, list[str]]] = {
     "no etcd quorum": (
         {"target": TARGET},
         "no_quorum",
-        ["etcd has no quorum", '"etcd has lost its quorum" in docs/troubleshooting.md'],
+        ["etcd has no quorum", '"etcd has lost its quorum" in docs/etcd.md'],
     ),
     "mount point": ({"target": TARGET}, "mounted", ["on @fake/node3 is a mount point"]),
     "backup with a tablespace": (
@@ -189,7 +189,7 @@ def test_the_report_of_a_finished_restore(capsys: pytest.CaptureFixture[str]) ->
         "  stopped      before commit of transaction 745",
         "  LSN          0/3000110",
         "  timeline     1, before: 3",
-        "  disabled     job 1 in app; docs/restore.md says why",
+        "  disabled     job 1 in app; docs/clone.md says why",
         "  incomplete   subscriptions orders in app, see docs/restore.md",
         "  old data     /data/pgdata.before-20260301T130000Z on node1, node2, node3, until you"
         " remove it",

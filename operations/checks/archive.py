@@ -83,7 +83,11 @@ def archiving(
     excluded: Sequence[str] = (),
     error: str = "",
 ) -> CheckResult:
-    """A WAL segment that has just ended is in every repository."""
+    """A WAL segment that has just ended is in every repository.
+
+    It must arrive within a minute.
+    Do: See "WAL is not archived" in docs/backups.md.
+    """
     if not segment and excluded:
         evidence = f"no primary in this run, which excludes {', '.join(excluded)}"
         return CheckResult("skipped", evidence)
@@ -106,6 +110,10 @@ def archive_backlog(
     cluster: Cluster, backlogs: Mapping[str, ArchiveBacklog | None]
 ) -> CheckResult | None:
     """Little WAL is waiting to be archived on the primary, and pgBackRest may not drop any.
+
+    The backlog must be within `verify_max_archive_backlog_mib` and
+    `verify_max_archive_backlog_minutes`.
+    Do: See "WAL is not archived" in docs/backups.md.
 
     + backlogs: None for a host that could not be read
     """
@@ -168,6 +176,8 @@ def wal_gaps(
     _: Cluster, backups: Repository | None, archives: Mapping[str, Archive | None]
 ) -> CheckResult:
     """Each repository has every WAL segment since its oldest backup began, on all timelines.
+
+    Do: Run `pgha backup full`, then see "A backup check failed" in docs/backups.md.
 
     + archives: by repository, in the order of pgBackRest's numbers
     """

@@ -53,7 +53,12 @@ def backup(
     now: float,
     causes: Mapping[str, str] | None = None,
 ) -> CheckResult:
-    """Every repository has a recent backup, and the timers run."""
+    """Every repository has a recent backup, and the timers run.
+
+    The last backup must be intact, and no older than `verify_max_backup_age_hours` or the
+    repository's own limit. No scheduled job may have failed.
+    Do: See "A backup failed" in docs/backups.md.
+    """
     problems, evidence = list[str](), list[str]()
     every = cluster.pgbackrest.all_repositories
     for number, repository in enumerate(every, 1):
@@ -106,7 +111,12 @@ def collect_results(node: Node, _: Secrets | None = None) -> tuple[Results | Non
 
 
 def backup_verify(cluster: Cluster, results: Results | None, now: float) -> CheckResult:
-    """`pgbackrest verify` has recently found every file of each scheduled repository intact."""
+    """`pgbackrest verify` has recently found every file of each scheduled repository intact.
+
+    The last run may be `verify_max_restore_test_age_days` old. It warns until the first run has
+    ended.
+    Do: See "A backup check failed" in docs/backups.md.
+    """
     finished = []
     for repository in cluster.pgbackrest.all_repositories:
         if repository.verify_schedule:
@@ -120,7 +130,12 @@ def backup_verify(cluster: Cluster, results: Results | None, now: float) -> Chec
 
 
 def restore_test(cluster: Cluster, results: Results | None, now: float) -> CheckResult:
-    """A recent backup was restored, recovered to the end of the archive, and checked."""
+    """A recent backup was restored, recovered to the end of the archive, and checked.
+
+    The last test may be `verify_max_restore_test_age_days` old. It warns until the first test has
+    ended.
+    Do: See "A backup check failed" in docs/backups.md.
+    """
     last = _last_success(cluster, "restore-test", results, now)
     if isinstance(last, CheckResult):
         return last

@@ -44,7 +44,11 @@ def evaluate(
     status: Sequence[Mapping[str, Any]],
     alarms: Sequence[str] | None,
 ) -> CheckResult:
-    """Every etcd host is a healthy member, there is one leader, and no alarm is active."""
+    """Every etcd host is a healthy member, there is one leader, and no alarm is active.
+
+    A member that is not in the inventory also fails it.
+    Do: See "An etcd member is down" in docs/etcd.md, and the entries below it.
+    """
     names = {cluster.etcd_client_url(member): member.name for member in cluster.etcd_members}
     size, quorum = len(names), len(names) // 2 + 1
     unhealthy = [name for url, name in names.items() if not health.get(url)]
@@ -65,7 +69,7 @@ def evaluate(
     gone = [m.name for m in members or () if m.name not in ("", *names.values())]
     hint = "Look at `systemctl status etcd` and `journalctl -u etcd` there."
     if "NOSPACE" in (alarms or ()):
-        hint = 'See "etcd is full" in docs/troubleshooting.md.'
+        hint = 'See "etcd is full" in docs/etcd.md.'
     elif gone:
         hint = f"Add it to the inventory again, or run `day2/remove.py --data leaving={gone[0]}`."
     database = max((member["db_bytes"] for member in status), default=0)

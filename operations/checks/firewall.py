@@ -46,8 +46,8 @@ def ports_to_try(cluster: Cluster, source: Host, names: Sequence[str]) -> list[s
 def evaluate(cluster: Cluster, connections: Connections) -> CheckResult:
     """Every port accepts the hosts that may connect, and rejects all other hosts of this run.
 
-    A port that no host can connect to is a warning: its service may be down, so a rejected
-    connection says nothing about the firewall.
+    It warns if no host can connect to a port, since its service may be down.
+    Do: See "The firewall blocks a connection" in docs/troubleshooting.md.
     """
     attempts = [
         Attempt(source, target, rule, connections[source.name][_port(target, rule)])

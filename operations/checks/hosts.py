@@ -34,6 +34,9 @@ def collect_disk_space(node: Node, _: Secrets) -> object:
 def disk_space(_: Cluster, disks: Mapping[str, Mapping[str, int] | None]) -> CheckResult | None:
     """The disks of data, WAL and backups have room.
 
+    It warns below 15 % of free space, and fails below 5 %.
+    Do: See "A disk fills up" in docs/troubleshooting.md.
+
     + disks: by host and mount point, how much is free in percent; None if it could not be read
     """
     unread = [name for name, mounts in disks.items() if not mounts]
@@ -63,6 +66,9 @@ def collect_restarts(_: Node, __: Secrets) -> object:
 def restarts(_: Cluster, services: Mapping[str, Mapping[str, str]]) -> CheckResult:
     """The cluster's services use the installed programs and libraries, and no host needs a reboot.
 
+    It only warns.
+    Do: Run `pgha upgrade`, or `pgha upgrade --reboot`.
+
     + services: by host, each service with one file that was replaced
     """
     outdated = [
@@ -86,6 +92,9 @@ def collect_denials(node: Node, _: Secrets) -> object:
 
 def denials(_: Cluster, found: Mapping[str, Sequence[str] | None]) -> CheckResult | None:
     """SELinux denied nothing; denials may concern other software, so they are a warning.
+
+    It runs only on hosts with SELinux, and looks back to the first deploy.
+    Do: `sudo ausearch -m AVC` on that host shows the details.
 
     + found: None for a host where auditd does not run
     """
@@ -122,7 +131,11 @@ def collect_versions(node: Node, _: Secrets) -> Versions:
 
 
 def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
-    """No package of the cluster has a pending security update."""
+    """No package of the cluster has a pending security update.
+
+    It only warns. Each minor release of PostgreSQL from PGDG counts as a security update.
+    Do: See "Install minor releases" in docs/upgrades.md.
+    """
     if not found:
         return None
     hosts = defaultdict[str, list[str]](list)

@@ -45,7 +45,13 @@ def read_views(cluster: Cluster) -> Views:
 
 
 def evaluate(cluster: Cluster, views: Views, upgrade: MajorPlan | None = None) -> CheckResult:
-    """There is one leader, and every other member streams from it on its timeline."""
+    """There is one leader, and every other member streams from it on its timeline.
+
+    No replica may lag more than `verify_max_lag_mib`, and no restart may be pending. One replica
+    must be synchronous, unless `cluster_durability` is `async`. It warns while Patroni is paused.
+    Do: For a pending restart, deploy. Otherwise, see "A replica does not stream" in
+    docs/failover.md.
+    """
     if upgrade is None:
         return _evaluate(cluster, views)
     others = tuple(member for member in cluster.hosts if member.name != upgrade.keeper)

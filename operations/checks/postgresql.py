@@ -19,7 +19,12 @@ def collect_parameters(node: Node, _: Secrets) -> object:
 
 
 def parameters(cluster: Cluster, members: Mapping[str, Values]) -> CheckResult | None:
-    """No member, role or database has a value with which commits could be lost."""
+    """No member, role or database has a value with which commits could be lost.
+
+    Parameters such as `fsync` and `synchronous_commit` must keep the promise of
+    `cluster_durability`.
+    Do: Reset the parameter where the check has found it.
+    """
     if not members:
         return None
     durability = cluster.general.durability
@@ -49,7 +54,10 @@ def collect_extensions(node: Node, _: Secrets) -> object:
 
 
 def extensions(_: Cluster, members: Mapping[str, Sequence[str]]) -> CheckResult | None:
-    """No member lacks a library of an extension: functions would fail after a failover."""
+    """No member lacks a library of an extension: functions would fail after a failover.
+
+    Do: Install the extension's package on that host, or add it to `postgresql_packages` and deploy.
+    """
     if not members:
         return None
     return result(
@@ -67,7 +75,10 @@ def collect_collations(node: Node, _: Secrets) -> object:
 
 
 def collations(_: Cluster, members: Mapping[str, tuple[str, Sequence[str]]]) -> CheckResult | None:
-    """All members sort their indexes alike: by the same release, or by PostgreSQL's own code."""
+    """All members sort their indexes alike: by the same release, or by PostgreSQL's own code.
+
+    Do: See "Upgrade the operating system" in docs/upgrades.md.
+    """
     if not members:
         return None
     releases = sorted({release for release, _ in members.values()})
@@ -87,9 +98,13 @@ def collect_tablespaces(node: Node, _: Secrets) -> object:
 
 
 def tablespaces(_: Cluster, lacking: Mapping[str, Sequence[str]]) -> CheckResult:
-    """Every member has the directories of all tablespaces. Without one, PostgreSQL stops there."""
+    """Every member has the directories of all tablespaces. Without one, PostgreSQL stops there.
+
+    It runs only if there are tablespaces.
+    Do: See "A tablespace has no directory on a replica" in docs/troubleshooting.md.
+    """
     return result(
         "every member has the directories of all tablespaces",
         [f"{name} does not have {', '.join(paths)}" for name, paths in lacking.items() if paths],
-        'See "A tablespace has no directory on a replica" in docs/databases.md.',
+        'See "A tablespace has no directory on a replica" in docs/troubleshooting.md.',
     )

@@ -62,6 +62,10 @@ def hosts(
 ) -> CheckResult:
     """Every host of this run answers until the last check.
 
+    Each host must allow `sudo`, run a supported system, and have the address in the inventory.
+    Do: Try `ssh` to the host as the deploying user. If it is lost, see "Replace a host, keeping its
+    name and address" in docs/maintenance.md.
+
     + unfit: problem and hint for each host that answers but cannot be checked
     """
     evidence = f"{len(answering)} hosts answer" if len(answering) != 1 else "1 host answers"

@@ -42,7 +42,8 @@ class Check:
     + collect: called on a host with its Node and the secrets. It returns the arguments of
       `evaluate` as a tuple; for the scope "all", what this host found, or NOTHING
     + evaluate: called with the Cluster and these arguments; for the scope "all", with what was
-      found by host name. It returns None when no host could answer
+      found by host name. It returns None when no host could answer. The first two paragraphs of
+      its docstring are the check's entry in docs/checks.md
     + is_optional: leave the check out of the report when no host found anything
     + unit: the systemd unit whose last error explains a failure
     + patience: for the scope "first", how many seconds a failure may last before it counts

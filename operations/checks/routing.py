@@ -35,7 +35,12 @@ def _collect_writes(node: Node, secrets: Secrets, port: int) -> Facts:
 def writes(
     cluster: Cluster, port: str, members: Sequence[PatroniMember], sessions: Sequence[Session]
 ) -> CheckResult:
-    """The port leads to the primary, which accepts a write."""
+    """The port leads to the primary, which accepts a write.
+
+    Each HAProxy host has its own result.
+    Do: See "An HAProxy host is lost" in docs/failover.md, or "The pooled port does not answer" in
+    docs/connecting.md.
+    """
     primary = leader(members)
     problems = [] if primary else ["no primary"]
     for session in sessions:
@@ -68,7 +73,11 @@ def collect_reads(node: Node, secrets: Secrets) -> Facts:
 def reads(
     cluster: Cluster, port: str, members: Sequence[PatroniMember], sessions: Sequence[Session]
 ) -> CheckResult:
-    """The port leads to every healthy replica in turn, and no write is accepted."""
+    """The port leads to every healthy replica in turn, and no write is accepted.
+
+    Each HAProxy host has its own result.
+    Do: See "A replica does not stream" in docs/failover.md.
+    """
     if len(cluster.postgres_members) == 1:
         return CheckResult("skipped", "a single database host has no replica")
     replicas = healthy_replicas(members)
@@ -103,7 +112,10 @@ def collect_virtual_ip(node: Node, secrets: Secrets) -> object:
 def virtual_ip(
     cluster: Cluster, hosts: Mapping[str, tuple[bool, Sequence[Session]]]
 ) -> CheckResult | None:
-    """One HAProxy host has the virtual IP, and clients that connect to it reach PostgreSQL."""
+    """One HAProxy host has the virtual IP, and clients that connect to it reach PostgreSQL.
+
+    Do: See "An HAProxy host is lost" in docs/failover.md.
+    """
     address = cluster.haproxy.virtual_ip
     if not address:
         return CheckResult("skipped", "haproxy_virtual_ip is not set")

@@ -19,7 +19,12 @@ def collect(node: Node, _: Secrets) -> object:
 
 
 def evaluate(cluster: Cluster, members: Mapping[str, MemberSlots]) -> CheckResult | None:
-    """Every slot exists, is copied to all replicas, and retains little WAL."""
+    """Every slot exists, is copied to all replicas, and retains little WAL.
+
+    A logical slot may retain half of `postgresql_max_slot_wal_keep_mib`. It runs only if there are
+    such slots.
+    Do: Start the subscriber, or see "A replication slot is lost" in docs/troubleshooting.md.
+    """
     primary = next((member for member in members.values() if not member["in_recovery"]), None)
     if primary is None:
         return None
@@ -41,7 +46,8 @@ def evaluate(cluster: Cluster, members: Mapping[str, MemberSlots]) -> CheckResul
         f"{', '.join(existing) or 'none'}; they retain at most {retained} MiB of WAL",
         problems,
         'Start the subscriber. If it is connected, see "Replicate changes to other systems" in'
-        ' docs/databases.md; if a slot is lost, see "A replication slot is lost" there.',
+        ' docs/databases.md; if a slot is lost, see "A replication slot is lost" in'
+        " docs/troubleshooting.md.",
     )
 
 

@@ -29,7 +29,11 @@ def collect_ca(_: Node, secrets: Secrets) -> tuple[CertificateAuthority, datetim
 
 
 def ca(cluster: Cluster, current_ca: CertificateAuthority, now: datetime) -> CheckResult:
-    """The CA can sign certificates for long enough, and no rotation is unfinished."""
+    """The CA can sign certificates for long enough, and no rotation is unfinished.
+
+    It warns if the CA expires in less than twice `tls_certificate_days`.
+    Do: See "Rotate the CA" in docs/secrets.md.
+    """
     try:
         ca_rotation.check(current_ca, now)
     except ClusterError as error:
@@ -93,7 +97,12 @@ def _add(state: HostCertificates, node: Node, identity: ServiceIdentity, secrets
 
 
 def certificates(cluster: Cluster, hosts: Mapping[str, HostCertificates]) -> CheckResult | None:
-    """Every certificate is valid, is presented by its service, and is not due for renewal."""
+    """Every certificate is valid, is presented by its service, and is not due for renewal.
+
+    It warns 30 days before the first one expires, or a third of `tls_certificate_days` if that is
+    less.
+    Do: See "Renew certificates" in docs/secrets.md.
+    """
     if not hosts:
         return None
     every = {name: days for state in hosts.values() for name, days in state.days_left.items()}

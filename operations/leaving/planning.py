@@ -154,7 +154,7 @@ def etcd_to_remove(cluster: Cluster) -> tuple[str, list[EtcdMember]]:
         raise ClusterError(
             "cannot remove a host: none of the etcd members that stay has a quorum",
             'Keep a running member in the group etcd, or see "etcd has lost its quorum" in'
-            " docs/troubleshooting.md.",
+            " docs/etcd.md.",
         )
     healthy = membership.healthy_etcd(cluster, source, [member.address for member in members])
     staying = [

@@ -5,7 +5,9 @@ monitoring_page_networks can also reach Prometheus, which serves the live page, 
 """
 
 from pathlib import Path
+from typing import Any
 
+import yaml
 from pyinfra.api import FunctionCommand
 
 from operations import Commands, operation, run
@@ -66,6 +68,7 @@ def configure_prometheus(node: Node) -> Commands:
             File(RULES, rules, check="promtool check rules {}"),
             File(CONFIG, config, check="promtool check config {}"),
             File(f"{PAGES}/cluster.html", page),
+            File(f"{PAGES}/alerts.html", alerts_page(node.cluster)),
         ],
     )
 
@@ -146,9 +149,28 @@ def export_configuration(cluster: Cluster, secrets: Secrets) -> Commands:
 
 
 def alerts(cluster: Cluster) -> str:
-    """Return the rules for Prometheus."""
+    """Return the rules for Prometheus, with links to the monitoring host's page of alerts."""
+    groups = alert_groups(cluster)
+    for server in cluster.group("monitoring"):
+        # Without page_networks, users reach Prometheus through an SSH tunnel.
+        address = server.address if cluster.monitoring.page_networks else "localhost"
+        page = f"http://{address}:{PROMETHEUS_PORT}/consoles/alerts.html"
+        for rule in (rule for group in groups for rule in group["rules"]):
+            rule["annotations"]["runbook_url"] = f"{page}#{rule['alert']}"
+    rules = yaml.safe_dump({"groups": groups}, sort_keys=False, width=100)
+    return f"# Managed by pgha: the next deploy overwrites manual changes.\n{rules}"
+
+
+def alerts_page(cluster: Cluster) -> str:
+    """Return a page that explains each alert. It needs no access to the internet."""
+    rules = [rule for group in alert_groups(cluster) for rule in group["rules"]]
+    return files.render_brackets("monitoring/alerts.html.j2", rules=rules)
+
+
+def alert_groups(cluster: Cluster) -> list[dict[str, Any]]:
     checks = [job for job, schedule in restore_test.schedules(cluster).items() if schedule]
-    return files.render_brackets("monitoring/alerts.yml.j2", cluster=cluster, checks=checks)
+    text = files.render_brackets("monitoring/alerts.yml.j2", cluster=cluster, checks=checks)
+    return list(yaml.safe_load(text)["groups"])
 
 
 def targets(cluster: Cluster) -> dict[str, dict[str, str]]:

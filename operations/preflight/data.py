@@ -44,7 +44,7 @@ def refuse(node: Node, data: DataDirectoryState, applied: Record) -> None:
         raise ClusterError(
             f"{path} on {name} holds {content} that Patroni does not manage",
             "Nothing was changed. Move it away, or adopt it. See"
-            ' "Adopt an existing data directory" in docs/maintenance.md.',
+            ' "A data directory holds unknown data" in docs/troubleshooting.md.',
         )
     if data["data"] in ("absent", "empty"):
         _require_space(node, data["free_mib"])

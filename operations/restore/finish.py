@@ -134,7 +134,7 @@ def report(node: Node, plan: RestorePlan) -> list[str]:
         ("duration", f"{minutes} min {seconds} s"),
     ]
     if disabled := log.get("disabled"):
-        rows.append(("disabled", f"{disabled}; docs/restore.md says why"))
+        rows.append(("disabled", f"{disabled}; docs/clone.md says why"))
     if subscriptions := log.get("subscriptions"):
         rows.append(("incomplete", f"subscriptions {subscriptions}, see docs/restore.md"))
     keepers = [

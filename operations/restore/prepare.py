@@ -125,7 +125,7 @@ def _refuse_without_quorum(cluster: Cluster) -> None:
                 return
     raise ClusterError(
         "etcd has no quorum, and Patroni could not start a primary without it",
-        'Run verify.py to see why. See "etcd has lost its quorum" in docs/troubleshooting.md.',
+        'Run verify.py to see why. See "etcd has lost its quorum" in docs/etcd.md.',
     )
 
 

@@ -64,7 +64,7 @@ def clone_source(node: Node) -> BackupSource:
     """Return the repository in clone_source; raises ClusterError if it cannot be read."""
     source, member = node.cluster.clone.source, reading_host(node.cluster)
     if source is None:
-        raise ClusterError("clone_source is not set", 'See "Clone a cluster" in docs/restore.md.')
+        raise ClusterError("clone_source is not set", 'See "Clone a cluster" in docs/clone.md.')
     repository = BackupSource(source.label, member.name, source.stanza, config=SOURCE_CONFIG)
     content = repository.read(RestorableBackups)
     if not (content and content["backups"]):

@@ -136,8 +136,8 @@ class Clone(Component, prefix="clone_", group="pgbackrest"):
     """Clones: who may read this cluster's repository, and which cluster this one is cloned from."""
 
     readers: tuple[Reader, ...] = Field(
-        description='a list as in "Clone a cluster" in docs/restore.md, or []'
+        description='a list as in "Clone a cluster" in docs/clone.md, or []'
     )
     source: Source | None = Field(
-        description='a repository as in "Clone a cluster" in docs/restore.md, or None'
+        description='a repository as in "Clone a cluster" in docs/clone.md, or None'
     )

@@ -21,20 +21,22 @@ SETTINGS = ROOT / "group_data" / "all.py"
 INTRODUCTION = """\
 # Settings
 
-Set these in `group_data/all.py` in the folder of your cluster. `pgha deploy --set name=value`
-overrides a setting for one run. A deploy refuses unknown names and invalid values, before it
-changes any host.
-
-`pgha plan` shows what a changed value costs.
+Set these in `group_data/all.py` in the folder of your cluster, and deploy. `pgha plan` shows what
+that will cost. A deploy refuses unknown names and invalid values before it changes any host.
+`pgha deploy --set name=value` overrides a setting for one run.
 """
+CHANGES = {
+    Effect.LATER: "applies from the next run, without a restart",
+    Effect.FIXED: "is refused on a running cluster",
+}
 # Settings that belong to no component: their values, and the effect of a change.
 OTHERS = {
     "secrets_file": ("a path, relative to the inventory", Effect.LATER),
     "secrets_command": ('a command, or ""', Effect.LATER),
 }
 SECTION = re.compile(r"# --- (.+?) -+$")
-ALTERNATIVES = re.compile(r"\w+(?: \| \w+)+(?:: )?")  # "ssh | tls: ", which "Values" repeats
-PROFILES = re.compile(r"fast (\d+), relaxed (\d+)")
+PROFILES = re.compile(r"\(fast (\d+), relaxed (\d+)\)")
+ENTRY = re.compile(r'"([^"]+)" in (?:docs)/(\S+\.md)')
 
 
 def page() -> str:
@@ -47,20 +49,27 @@ def page() -> str:
             limits[full_name] = field.description or "", EFFECTS[full_name]
     for name, section, meaning in _documented():
         if section:
-            title, _, introduction = section.partition(": ")
-            text += f"\n## {title}\n" + (f"\n{_sentence(introduction)}\n" if introduction else "")
+            title, _, note = section.partition(": ")
+            text += f"\n## {title}\n\n"
+            text += f"{with_links(note[0].upper() + note[1:])}.\n\n" if note else ""
+            text += "| Setting and default | Meaning |\n|---|---|\n"
+        if not meaning.endswith("."):
+            raise SystemExit(f"{name} needs a comment in group_data/all.py, in whole sentences")
         description, effect = limits[name]
-        text += f"\n### {name}\n\n" + (f"{_sentence(meaning)}\n\n" if meaning else "")
-        text += f"**Default:** {_default(values[name])}. **Values:** {description}.\n"
-        text += f"**A changed value** {effect}.\n"
+        details = f"Use {description}. A change {CHANGES.get(effect, effect)}."
+        row = f"| **`{name}`**<br>{_default(values[name])} | {meaning}<br>*{details}* |\n"
+        text += with_links(row)
     return text
 
 
-def _sentence(text: str) -> str:
-    """Return a comment as a sentence. A path or a file's name at its start keeps its lower case."""
-    is_word = text.split()[0].strip(",:").isalpha()
-    first = text[0].upper() if is_word else text[0]
-    return first + text[1:] + ("" if text.endswith(".") or "\n" in text else ".")
+def with_links(text: str) -> str:
+    """Turn references such as `"Add a repository" in docs/backups.md` into links."""
+
+    def link(entry: re.Match[str]) -> str:
+        anchor = re.sub(r"[^\w -]", "", entry[1].lower()).replace(" ", "-")
+        return f"[{entry[1]}]({entry[2]}#{anchor})"
+
+    return ENTRY.sub(link, text)
 
 
 def defaults() -> dict[str, Any]:
@@ -91,22 +100,24 @@ def _documented() -> Iterator[tuple[str, str, str]]:
 
 
 def _text(comments: list[str]) -> str:
-    """Return comments as text; indented values, such as "#   quorum   One …", begin a list item."""
+    """Return comments as text; indented values, such as "#   quorum   One …", begin a new line."""
     text = ""
     for comment in comments:
         if value := re.match(r"# {3}(\w+) {2,}(.+)", comment):
-            text += f"\n- `{value[1]}`: {value[2]}"
+            text += f"<br>`{value[1]}`: {value[2]}"
         else:
             text += f" {comment.removeprefix('#').strip()}"
-    text = ALTERNATIVES.sub("", text.strip())
-    text = PROFILES.sub(r'`cluster_timing = "fast"` sets \1, `"relaxed"` sets \2', text)
-    return text.strip().replace("\n-", "\n\n-", 1).replace("<name>", "&lt;name&gt;")
+    return PROFILES.sub(r"(\1, or \2 with the timing `relaxed`)", text.strip())
 
 
 def _default(value: Any) -> str:
     if isinstance(value, dict) and len(value) > 1:
-        return ", ".join(f"`{name} = {setting!r}`" for name, setting in value.items())
-    return f"`{value!r}`" if isinstance(value, (dict, list, str)) or value is None else f"`{value}`"
+        return "<br>".join(f"`{name}: {_literal(item)}`" for name, item in value.items())
+    return f"`{_literal(value)}`"
+
+
+def _literal(value: Any) -> str:
+    return repr(value).replace("'", '"')
 
 
 if __name__ == "__main__":

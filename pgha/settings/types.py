@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 
 class Effect(StrEnum):
-    """How a changed setting takes effect on a running cluster; docs/settings.md shows the text."""
+    """How a changed setting takes effect on a running cluster; a deploy's plan prints the text."""
 
     LATER = "affects no running service"
     RELOAD = "reloads services; sessions continue"
@@ -33,7 +33,7 @@ AbsolutePath = Annotated[
     str,
     Field(
         pattern=r"^(/[A-Za-z0-9_-][A-Za-z0-9._-]*){2,}$",
-        description="an absolute path with at least two levels, such as /data/pgdata",
+        description="an absolute path with at least two levels",
     ),
 ]
 IDENTIFIER = "up to 63 lower-case letters, digits and underscores, with no digit first"

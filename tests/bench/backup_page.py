@@ -4,9 +4,8 @@ import os
 import platform
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
-from tests.bench.tables import section
+from tests.bench.tables import NOT_IN_SEARCH, section
 
 SEGMENTS, PGBENCH_SECONDS = 64, 60
 
@@ -74,10 +73,10 @@ def page(size: int, rows: Mapping[str, Sequence[Sequence[str]]]) -> str:
     + rows: of each table, by the key in PARTS
     """
     linux = ".".join(platform.release().split(".")[:2])
-    day, cores, size_gb = f"{datetime.now(UTC):%Y-%m-%d}", os.cpu_count(), f"{size / 1e9:.1f} GB"
-    heading = f"""# Backup benchmarks
+    cores, size_gb = os.cpu_count(), f"{size / 1e9:.1f} GB"
+    heading = f"""{NOT_IN_SEARCH}# Backup benchmarks
 
-Measured by `make bench-backup` on {day} with PostgreSQL 18, pgBackRest 2.60 and {size_gb} of
+Measured by `make bench-backup` with PostgreSQL 18, pgBackRest 2.60 and {size_gb} of
 pgbench's tables. All hosts are containers on one machine with {cores} cores and Linux {linux}. The
 times depend on the machine: compare the ratios.
 """

@@ -68,8 +68,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser().parse_args(arguments)
     figures = Figures()
     measured = attempt(lambda: measure(figures, options))
-    page = tables.page(figures, goals.table(figures, failover_page.read()))
-    print(page)
+    page = tables.page(figures)
+    print(page, goals.table(figures, failover_page.read()), sep="\n")
     if measured and set(options.only) == set(PARTS):
         PAGE.write_text(page)
         PAGE.with_suffix(".svg").write_text(tables.plot(figures))

@@ -7,9 +7,8 @@
     python -m tests.bench.failover --no-fault 30      # 30 minutes of load without a fault
 
 Runs on its own containers (testbed pgha-bench); --keep leaves them. Every trial is added to
-results/failover.jsonl when it ends, so an interrupted run loses nothing. docs/figures/failover.md
-and the figures in docs/failure-modes.md are generated from this file. The run stops when an
-invariant is violated.
+results/failover.jsonl when it ends, so an interrupted run loses nothing. The figures in
+docs/failure-modes.md are generated from this file. The run stops when an invariant is violated.
 """
 
 import argparse
@@ -29,7 +28,7 @@ from tests.testbed import control
 from tests.testbed.control import ROOT
 from tests.testbed.hosts import STATE
 
-PAGE = ROOT / "docs" / "figures" / "failover.md"
+CHART = ROOT / "docs" / "images" / "failover.svg"
 FAILURE_MODES = ROOT / "docs" / "failure-modes.md"
 RESULTS = STATE / "failover"
 # The goal is about five minutes without etcd. In tests the same fault lasts a minute.
@@ -41,10 +40,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options = parser().parse_args(arguments)
     measured = attempt(lambda: measure(options))
     records = failover_page.read()
-    PAGE.write_text(failover_page.page(records))
-    PAGE.with_suffix(".svg").write_text(failover_page.plot(records))
+    print(failover_page.page(records))
+    CHART.write_text(failover_page.plot(records))
     FAILURE_MODES.write_text(failover_page.with_figures(FAILURE_MODES.read_text(), records))
-    say(f"updated {PAGE.name} and {FAILURE_MODES.name}")
+    say(f"updated {CHART.name} and {FAILURE_MODES.name}")
     if not options.keep:
         attempt(lambda: run_testbed("down"))
     return 0 if measured else 1

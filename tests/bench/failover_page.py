@@ -1,9 +1,8 @@
-"""docs/figures/failover.md: the effect of every fault, compared with the goals."""
+"""The effect of every fault: figures for docs/failure-modes.md, and a report with the goals."""
 
 import json
-import os
-import platform
 import re
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -49,10 +48,8 @@ def latest(records: Sequence[Record], kind: str) -> Trials:
 
 
 def outages(records: Sequence[Record], kind: str) -> list[float]:
-    """Return how long each trial stopped writes, from undisturbed trials if there are any."""
-    trials = [record for record in records if record.kind == kind]
-    undisturbed = [record for record in trials if record.by == "bench"]
-    return [record.result["outage"] for record in undisturbed or trials]
+    """Return how long each trial of a fault stopped writes."""
+    return [record.result["outage"] for record in records if record.kind == kind]
 
 
 @dataclass(frozen=True)
@@ -112,60 +109,37 @@ GOALS = (
          lambda t: max(_values(t)) <= 3,
          why="a-clean-shutdown-of-the-primarys-host-stops-writes-for-4-s"),
 )  # fmt: skip
-DECISIONS = "../contributors/decisions.md"
+KINDS = tuple(dict.fromkeys([*(goal.kind for goal in GOALS), *FAULTS]))
+DECISIONS = "docs/contributors/decisions.md"
 MIN_WRITES, MIN_TRIALS = 360_000, 200
-# Measured once to answer a question; the benchmark is gone.
-QUORUM_COMMITS = """## Cost of quorum commits
-
-By default a commit waits for one replica. With 1 client, pgbench reached 418 transactions per
-second with quorum commits and 459 without (91 %); with 4 clients 593 and 628 (94 %); with 16
-clients 694 and 704 (99 %). Measured on 2026-11-26 with the tpcb-like script through HAProxy,
-medians of three alternating rounds.
-"""
+# These stop writes for as long as the test lets them last, which says nothing about the cluster.
+LASTING = ("etcd-and-a-replica-lost", "two-hosts-killed", "all-hosts-killed")
+SUMMARY = re.compile(r"(?<=<!-- written by `make bench-failover` -->\n).*?(?=<!-- end -->)", re.S)
 
 
 def page(records: Sequence[Record]) -> str:
-    """Return the page, without sections that have no figures yet."""
-    kinds = dict.fromkeys([*(goal.kind for goal in GOALS), *FAULTS])
-    trials = [record for record in records if record.kind in kinds]
-    sections = [heading(records)]
+    """Return the report, without sections that have no figures yet."""
+    trials = [record for record in records if record.kind in KINDS]
+    sections = list[str]()
     if trials:
-        by_kind = {kind: [r.result for r in trials if r.kind == kind] for kind in kinds}
+        by_kind = {kind: [r.result for r in trials if r.kind == kind] for kind in KINDS}
         undisturbed = {
-            kind: [r.result for r in trials if r.kind == kind and r.by == "bench"] for kind in kinds
+            kind: [r.result for r in trials if r.kind == kind and r.by == "bench"] for kind in KINDS
         }
         sections += [goals(undisturbed), all_faults(by_kind), totals([r.result for r in trials])]
     sections += [without_fault(r.result) for r in records if r.kind == "no-fault"]
-    return "\n".join([*sections, QUORUM_COMMITS])
+    return "\n".join(sections) or "not run yet"
 
 
 def plot(records: Sequence[Record]) -> str:
-    """Return a chart of how long each fault stops writes: median, and maximum in brackets."""
+    """Return a chart of the faults that stop writes: median, and maximum in brackets."""
     bars = [
         Bar(kind, median(values), max(values))
         for kind in FAULTS
-        if (values := outages(records, kind))
+        if kind not in LASTING and (values := outages(records, kind)) and max(values) >= 1
     ]
     bars.sort(key=lambda bar: bar.value)
     return chart("How long each fault stops writes: median (and maximum), in seconds", bars)
-
-
-def heading(records: Sequence[Record]) -> str:
-    """Return the title, the dates and the machine."""
-    days = sorted({record.day for record in records})
-    when = " to ".join(dict.fromkeys(days[:1] + days[-1:])) or "not run yet"
-    linux = ".".join(platform.release().split(".")[:2])
-    return f"""# Failover times and lost writes
-
-Measured by `make bench-failover` ({when}) with the default settings. All hosts are containers
-on one machine with {os.cpu_count()} cores and Linux {linux}.
-
-Two clients write through the virtual IP all the time. The tables show the longest time without an
-acknowledged write, in seconds. [Failure modes](../failure-modes.md) describes what the cluster does
-during each fault and which errors clients receive.
-
-![Seconds without a write, median and maximum, for each fault](failover.svg)
-"""
 
 
 HEAD = ["trials", "p50", "p95", "max", "unacknowledged writes"]
@@ -202,20 +176,34 @@ def all_faults(by_kind: Mapping[str, Trials]) -> str:
 
 
 def with_figures(text: str, records: Sequence[Record]) -> str:
-    """Return docs/failure-modes.md with median and maximum in the row of each fault.
-
-    A row whose cell has words keeps them.
-    """
+    """Return docs/failure-modes.md with its summary, and the figures in the row of each fault."""
     lines = []
-    for line in text.splitlines():
+    for line in SUMMARY.sub(lambda _: summary(records), text).splitlines():
         name = line.split("`")[1] if line.startswith("| `") else ""
-        values = outages(records, name)
-        cells = line.split("|")
-        if values and not re.search("[a-z]", cells[4]):
-            cells[4] = f" {median(values):.1f} / {max(values):.1f} "
-            line = "|".join(cells)
+        if name not in LASTING and (values := outages(records, name)):
+            figures = f"{median(values):.1f} / {max(values):.1f}<br>{len(values)} trials"
+            line = f"{line.rsplit('|', 2)[0]}| {figures} |"
         lines.append(line)
     return "\n".join(lines) + "\n"
+
+
+def summary(records: Sequence[Record]) -> str:
+    """Return what all trials together have lost, and what happened without a fault."""
+    trials = [record.result for record in records if record.kind in KINDS]
+    acknowledged = sum(trial["acknowledged"] for trial in trials)
+    lost = sum(len(trial["violations"].get(NO_LOSS, [])) for trial in trials)
+    broken = Counter(name for t in trials for name, found in t["violations"].items() if found)
+    text = f"\n**{len(trials)} faults, {acknowledged:,} acknowledged writes, {lost} lost.**\n"
+    for invariant, count in broken.items():
+        text += f'In {count} of them, the rule "{invariant}" was broken.\n'
+    for quiet in [record.result for record in records if record.kind == "no-fault"][-1:]:
+        text += (
+            f"\nIn {quiet['seconds'] / 60:.0f} minutes under load,"
+            f" {quiet['freezes']} processes were frozen for 3 s each:\n{quiet['unacknowledged']} of"
+            f" {quiet['acknowledged'] + quiet['unacknowledged']:,} writes failed, and there were"
+            f" {len(quiet['violations'])} failovers.\n"
+        )
+    return f"{text}\n"
 
 
 def totals(trials: Trials) -> str:

@@ -5,21 +5,13 @@ import platform
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
 from importlib.metadata import version
 from itertools import pairwise
 from statistics import median
 
 from tests.bench.plots import Bar, chart
 
-# Measured once to answer a question; their benchmarks are gone.
-EARLIER_RESULTS = """## Earlier measurements
-
-- **TCP_NODELAY** on the SSH connections: a deploy with nothing to do took 3.65 s with it and 3.98 s
-  without (medians of 5, 2026-11-25). That does not justify patching the SSH library.
-- **TLS** between clients and PostgreSQL: see
-  [What it costs](../contributors/security-tests.md#what-it-costs).
-"""
+NOT_IN_SEARCH = "---\nsearch:\n  exclude: true\n---\n\n"
 
 
 @dataclass(frozen=True)
@@ -69,12 +61,9 @@ class Figures:
     demo: float = 0.0
 
 
-def page(figures: Figures, goals: str = "") -> str:
-    """Return docs/figures/deploys.md, without sections that have no figures yet.
-
-    + goals: the table of goals
-    """
-    sections = [heading(), *([goals] if goals else [])]
+def page(figures: Figures) -> str:
+    """Return docs/figures/deploys.md, without sections that have no figures yet."""
+    sections = [heading()]
     if figures.baseline:
         sections.append(first_deploy(figures.baseline, figures.first))
     if rounds := figures.rounds.get(3):
@@ -83,7 +72,7 @@ def page(figures: Figures, goals: str = "") -> str:
         sections.append(idle_cluster(figures.idle))
     if figures.rounds:
         sections.append(growth(figures.rounds))
-    return "\n".join([*sections, EARLIER_RESULTS])
+    return "\n".join(sections)
 
 
 def plot(figures: Figures) -> str:
@@ -92,9 +81,9 @@ def plot(figures: Figures) -> str:
     for nodes, rounds in figures.rounds.items():
         connect, deploy, verify = medians(rounds)
         bars += [
-            Bar(f"{nodes} database hosts: only connect", connect),
-            Bar("deploy with nothing to do", deploy),
-            Bar("health checks", verify),
+            Bar(f"{nodes} hosts: only connect", connect),
+            Bar(f"{nodes} hosts: deploy with nothing to do", deploy),
+            Bar(f"{nodes} hosts: health checks", verify),
         ]
     return chart("How long each command takes, by size of the cluster: seconds", bars)
 
@@ -109,13 +98,13 @@ def medians(rounds: Sequence[Round]) -> tuple[float, float, float]:
 
 
 def heading() -> str:
-    """Return the title, the date and the machine."""
+    """Return the title and the machine."""
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30
     linux, python = ".".join(platform.release().split(".")[:2]), platform.python_version()
-    day, cores = f"{datetime.now(UTC):%Y-%m-%d}", os.cpu_count()
-    return f"""# Benchmarks
+    cores = os.cpu_count()
+    return f"""{NOT_IN_SEARCH}# Deploy benchmarks
 
-Measured by `make bench` on {day} with {cores} cores, {memory:.0f} GiB of memory, Linux {linux},
+Measured by `make bench` with {cores} cores, {memory:.0f} GiB of memory, Linux {linux},
 Python {python} and pyinfra {version("pyinfra")}.
 
 The hosts are containers on the same machine. pyinfra reaches them over SSH as an unprivileged user

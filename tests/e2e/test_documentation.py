@@ -75,32 +75,31 @@ def test_look_at_the_cluster(cluster: None) -> None:
 
 
 def test_change_a_setting(cluster: None) -> None:
-    assert "This deploy changed nothing." in run(printed("maintenance", "pgha plan --diff"))
+    run(printed("maintenance", "pgha plan --diff"))
+    assert "This deploy changed nothing." in run(printed("maintenance", "pgha deploy"))
 
 
 def test_find_manual_changes(cluster: None) -> None:
-    assert "matches its settings" in run(printed("maintenance", "pgha drift").splitlines()[0])
+    assert "matches its settings" in run(printed("maintenance", "pgha drift"))
 
 
 def test_switch_over(cluster: None) -> None:
-    to_any, to_node2 = printed("failover", "switchover node2").splitlines()
-    run(to_any)
     if bed.primary() == "node2":
-        run(to_any)
-    run(to_node2)
+        run("pgha switchover")
+    run(printed("failover", "switchover node2"))
     assert bed.primary() == "node2"
 
 
 def test_take_a_backup(cluster: None) -> None:
-    main, _ = printed("backups", "pgbackrest-backup-nas@full").splitlines()
-    run_on("pgbackrest", main)
-    assert "full backup" in run_on("pgbackrest", printed("backups", "--stanza=pgha info"))
+    before = run(printed("backups", "pgha pgbackrest info")).count("diff backup")
+    run(printed("backups", "pgha backup"))
+    assert run(printed("backups", "pgha pgbackrest info")).count("diff backup") == before + 1
 
 
 def test_rotate_passwords_and_certificates(cluster: None) -> None:
     old = bed.secrets()["app"]
-    run(printed("security", "passwords app").splitlines()[-1])
-    run(printed("security", "rotate certificates"))
+    run(printed("secrets", "passwords app"))
+    run(printed("secrets", "rotate certificates"))
     assert bed.secrets()["app"] != old
     with bed.connect(bed.RW) as connection:
         assert connection.execute("SELECT current_user").fetchone() == ("app",)
@@ -131,8 +130,8 @@ def test_restore_a_table(accident: None) -> None:
     output = run(printed("restore", "restore-table public.orders"))
     (schema,) = set(re.findall(r"restored_\w+", output))
     with bed.connect(bed.RW) as connection:
-        statements = re.sub(r"restored_\w+", schema, printed("restore", "INSERT INTO orders"))
-        connection.execute(statements.encode())
+        for start in ("INSERT INTO orders", "DROP SCHEMA"):
+            connection.execute(re.sub(r"restored_\w+", schema, printed("restore", start)).encode())
     assert orders() == 10
     run_on("pgbackrest", printed("restore", "sudo rm -r /data/pgha-restore-test/dumps"))
 

@@ -9,6 +9,7 @@ import urllib.request
 from pathlib import Path
 
 import pytest
+import yaml
 
 from operations.monitoring import server
 from pgha.dashboards import DASHBOARDS
@@ -16,6 +17,7 @@ from pgha.metrics import PORTS, PROMETHEUS_PORT
 from tests.clusters import cluster_with
 from tests.e2e import deadlines
 from tests.e2e import testbed as bed
+from tests.e2e.documentation import printed
 from tests.e2e.prometheus import HOST, PROMETHEUS, firing, query
 from tests.testbed.hosts import gateway
 
@@ -61,6 +63,20 @@ def test_the_live_page_is_open_to_its_networks_only(monitored: None, cluster: No
     assert all(name in page for name in bed.NODES)
     reach = f"timeout 5 bash -c '</dev/tcp/{bed.HOSTS[HOST].address}/{PROMETHEUS_PORT}'; echo $?"
     assert bed.on("outsider", reach).splitlines()[-1] != "0"
+
+
+def test_the_link_of_an_alert_leads_to_its_entry(monitored: None, cluster: None) -> None:
+    rules = yaml.safe_load(bed.on(HOST, "cat /etc/prometheus/pgha-alerts.yml"))
+    link = rules["groups"][0]["rules"][0]["annotations"]["runbook_url"]
+    url = f"http://{link.removeprefix('http://')}"
+    with urllib.request.urlopen(url, timeout=deadlines.COMMAND) as answer:
+        assert f'id="{link.partition("#")[2]}"' in answer.read().decode()
+
+
+@pytest.mark.parametrize("receiver", ["email", "slack", "pagerduty"])
+def test_alertmanager_accepts_the_documented_files(monitored: None, receiver: str) -> None:
+    example = printed("monitoring", f"{receiver}_configs")
+    assert "SUCCESS" in bed.on(HOST, "amtool check-config", stdin=example)
 
 
 def test_metrics_need_a_certificate_and_a_network(monitored: None, cluster: None) -> None:

@@ -9,4 +9,4 @@ peers:
   node3: {FilesAndUnits: {but: {/etc/systemd/system/etcd.service.d/pgha.conf: {mode: "644"}, /var/lib/etcd/pgha/member: {mode: '700'}}, paths: none}}
 refuses:
 - node1 has no etcd data, and the existing cluster (node2, node3) has no quorum
-- see "etcd has lost its quorum" in docs/troubleshooting.md.
+- see "etcd has lost its quorum" in docs/etcd.md.
