@@ -1,6 +1,5 @@
 """Create the folder of a cluster from a PostgreSQL that runs already."""
 
-import json
 import runpy
 import shlex
 import subprocess
@@ -17,8 +16,7 @@ from pgha.inventory import is_host_address
 from pgha.takeover import OldHost, refusals
 from pgha.takeover.settings import settings
 from pgha_cli import new, sessions
-
-ON_ONE_LINE = 60
+from pgha_cli.literals import wrapped
 
 
 def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: bool) -> list[Path]:
@@ -46,7 +44,7 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
         "clients": runpy.run_path(str(file))["cluster_client_networks"],
         **settings(old, server),
     }
-    literals = {name: _literal(value) for name, value in values.items()}
+    literals = {name: wrapped(value) for name, value in values.items()}
     name = folder.resolve().name
     file.write_text(files.render("cluster/adopted.py.j2", name=name, address=address, **literals))
     return paths
@@ -67,15 +65,3 @@ def _read(address: str, user: str) -> OldHost:
             f"`ssh {user}@{address} sudo true` must work without a password.",
         )
     return old
-
-
-def _literal(value: object) -> str:
-    """Return text, numbers, lists and dictionaries as Python, with a line for each item if long."""
-    text = json.dumps(value, ensure_ascii=False)
-    if len(text) <= ON_ONE_LINE or not isinstance(value, list | dict):
-        return text
-    items = (
-        [{key: value[key]} for key in value] if isinstance(value, dict) else [[v] for v in value]
-    )
-    lines = [f"    {json.dumps(item, ensure_ascii=False)[1:-1]}," for item in items]
-    return "\n".join([text[0], *lines, text[-1]])

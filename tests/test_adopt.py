@@ -1,5 +1,6 @@
 """The decisions of `pgha adopt`. tests/e2e/test_adopt.py runs its script."""
 
+import ast
 import subprocess
 import sys
 from pathlib import Path
@@ -15,6 +16,7 @@ from pgha.takeover import Member, OldHost, Rule, Server
 from pgha.takeover.difference import difference
 from pgha.takeover.refusals import primary_of
 from pgha.takeover.settings import settings
+from pgha_cli.literals import wrapped
 from tests.clusters import cluster_with
 from tests.test_pgha import Home
 
@@ -124,6 +126,7 @@ def test_the_settings_keep_what_a_cluster_accepts() -> None:
     }  # fmt: skip
     assert values["postgresql_packages"] == ["postgresql-18-cron"]
     assert cluster_with(**values).direct_client_networks == ("10.1.0.0/16",)
+    assert {name: ast.literal_eval(wrapped(value)) for name, value in values.items()} == values
 
 
 def test_the_difference_names_what_is_lost() -> None:

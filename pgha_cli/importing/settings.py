@@ -1,6 +1,5 @@
 """What the settings need for an imported database."""
 
-import json
 import runpy
 from collections.abc import Collection
 from textwrap import indent
@@ -18,6 +17,7 @@ from pgha_cli import PROJECT
 from pgha_cli.importing import catalog
 from pgha_cli.importing.catalog import Role, Server
 from pgha_cli.importing.move import Move
+from pgha_cli.literals import literal
 
 
 def show_missing(move: Move) -> None:
@@ -52,9 +52,9 @@ def statements(entries: dict[str, dict[str, object]], own: Collection[str]) -> s
         if setting not in own and setting != "postgresql_parameters":  # those are merged
             values = {**defaults[setting], **values}
         lines.append(f"{setting} {'|=' if setting in own else '='} {{")
-        lines += [f"    {json.dumps(name)}: {json.dumps(value)}," for name, value in values.items()]
+        lines += [f"    {literal(name)}: {literal(value)}," for name, value in values.items()]
         lines.append("}")
-    return "\n".join(lines).replace('"login": false', '"login": False')
+    return "\n".join(lines)
 
 
 def missing(
