@@ -1,0 +1,85 @@
+"""docs/upgrades.md as printed, from PostgreSQL 18 to 19, with a subscriber. It has new hosts."""
+
+import re
+from collections.abc import Iterator
+
+import pytest
+import yaml
+
+from tests.e2e import deadlines
+from tests.e2e import testbed as bed
+from tests.e2e.documentation import printed
+from tests.e2e.folder import Folder, writing
+from tests.e2e.test_logical_replication import START, on_subscriber, received
+
+pytestmark = pytest.mark.long
+PROXY = bed.HOSTS["haproxy"].address
+SETTINGS = """
+postgresql_version = 18
+postgresql_parameters |= {"wal_level": "logical"}
+postgresql_roles = {"app": {}, "cdc": {"replication": True}}
+postgresql_databases = {"app": {"schemas": {"public": {"read": ["cdc"]}}, "slots": {"cdc": {}}}}
+"""
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Folder]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PGHA_BASE", "forky-pg19")
+        bed.testbed("down")
+        bed.testbed("up")
+        cluster = Folder(tmp_path_factory.mktemp("clusters") / "pgha")
+        cluster.create(SETTINGS)
+        cluster.describe(bed.NODES, haproxy="haproxy", pgbackrest="pgbackrest")
+        cluster.run("pgha deploy")
+        yield cluster
+
+
+def follow(folder: Folder, command: str, answer: str = "") -> str:
+    """Run a command that is a block of the page, with the option that answers its question."""
+    assert f"\n\n    {command}\n\n" in (bed.ROOT / "docs" / "upgrades.md").read_text()
+    return folder.run(f"{command} {answer}")
+
+
+def subscribe(folder: Folder) -> None:
+    folder.sql("CREATE PUBLICATION cdc FOR TABLE written")
+    password = yaml.safe_load((folder.path / "secrets.yml").read_text())["roles"]["cdc"]
+    on_subscriber(f"PATH=/usr/lib/postgresql/18/bin:$PATH; {START}")
+    received(
+        "CREATE TABLE written (id int, at timestamptz);"
+        f"CREATE SUBSCRIPTION cdc CONNECTION 'host={PROXY} port={bed.RW} dbname=app user=cdc"
+        f" password={password} sslmode=require' PUBLICATION cdc"
+        " WITH (slot_name = cdc, create_slot = false, failover = true)"
+    )
+    bed.wait_until("the first copy", received, deadlines.COMMAND)
+
+
+def test_minor_releases_and_a_reboot(folder: Folder) -> None:
+    with writing(folder, PROXY) as writes:
+        follow(folder, "pgha upgrade --preview")
+        follow(folder, "pgha upgrade", "-y")
+        follow(folder, "pgha deploy")
+        follow(folder, "pgha reboot node3", "-y")
+    assert writes.errors == []
+
+
+def test_a_subscriber_misses_nothing_in_a_major_upgrade(folder: Folder) -> None:
+    subscribe(folder)
+    output = follow(folder, "pgha upgrade --major 19 --test")
+    assert re.search(r"from PostgreSQL 18\.\d+ to 19.*: passed", output)
+    with writing(folder, PROXY) as writes:
+        follow(folder, "pgha upgrade --major 19", "--confirm pgha")
+        with (folder.path / "group_data" / "all.py").open("a") as settings:
+            settings.write(printed("upgrades", "postgresql_version = 19"))
+        follow(folder, "pgha upgrade --keep", "-y")
+        folder.run("pgha switchover")
+    assert writes.errors == []
+    assert folder.sql("SHOW server_version_num").startswith("19")
+    rows = folder.sql("SELECT count(*), sum(id) FROM written")
+    bed.wait_until(
+        "the same rows at the subscriber",
+        lambda: received("SELECT count(*), sum(id) FROM written") == [rows],
+        deadlines.REJOIN,
+    )
+    folder.run("pgha check")
+    assert "This deploy changed nothing." in folder.run("pgha deploy")
