@@ -109,13 +109,14 @@ def remove_files(node: Node, parts: Sequence[str]) -> Commands:
         paths.insert(0, ALERTMANAGER_CONFIG)  # it is the user's text, without a header
     if clones.HOME in paths:
         yield clones.REMOVE_READERS
+    # First, because the next run would not find these units once their files are gone.
+    if names := [QuoteString(name.replace("@.", "@*.")) for name in traces.units(paths)]:
+        yield StringCommand("systemctl reset-failed", *names, "2>/dev/null || true")
     drop_ins = sorted({path.rpartition("/")[0] for path in paths if ".service.d/" in path})
     reload = ["&& systemctl restart systemd-journald"] if system.JOURNALD in paths else []
     yield StringCommand(
         remove_command(paths), "&&", rmdir_command(drop_ins), "&& systemctl daemon-reload", *reload
     )
-    if names := [QuoteString(name.replace("@.", "@*.")) for name in traces.units(paths)]:
-        yield StringCommand("systemctl reset-failed", *names, "2>/dev/null || true")
 
 
 def remove_command(paths: Sequence[str]) -> StringCommand:
