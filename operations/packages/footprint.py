@@ -53,6 +53,8 @@ def note(node: Node, names: list[str], missing: list[str], is_leaving: bool = Fa
     if missing and (tools := _tools(node)):
         present = read(InstalledPackages, family=node.platform.family, names=tools)
         missing = [*missing, *_missing(tools, present)]
+    if is_leaving and known.found:  # packages_source may have changed since the first deploy
+        missing = [*missing, *_missing(_tools(node), known.found)]
     known = replace(known, packages=sorted({*known.packages, *missing}))
     if known == origins["footprint"]:
         host.noop("already recorded")
