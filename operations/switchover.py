@@ -65,6 +65,7 @@ _request = per_run(Request)
 
 def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
     """Move the primary; without a candidate, to the replica with the least lag."""
+    run.barrier("prepare")
     if node.is_postgres:
         prepare(node=node, candidate=candidate)
     run.barrier("pause the pools")

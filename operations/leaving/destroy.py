@@ -52,6 +52,7 @@ def _excluded(cluster: Cluster) -> list[str]:
 
 def stop(node: Node) -> None:
     """Ask, then stop the cluster. The primary is last, and archives all its WAL."""
+    run.barrier("confirm")
     if run.first_of(node.cluster.hosts):
         confirm(node.cluster)
     is_installed = node.name in _data()
