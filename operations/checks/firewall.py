@@ -1,12 +1,13 @@
 """The firewall lets through the connections that the cluster needs, and no others."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from ipaddress import IPv4Address, IPv4Network
 from itertools import permutations
 from typing import NamedTuple
 
 from facts.network import ConnectionErrors
 from operations import run
+from operations.checks.patroni import way_back_on
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
@@ -30,7 +31,22 @@ def collect(node: Node, _: Secrets) -> object:
     """Try to connect to every port that another host of this run opens to some hosts."""
     targets = ports_to_try(node.cluster, node.host, run.active_hosts())
     errors = read(ConnectionErrors, targets=targets, seconds=2) if targets else None
-    return NOTHING if errors is None else {target: target not in errors for target in targets}
+    if errors is None:
+        return NOTHING
+    stopped = _stopped_on_purpose(node, errors)
+    return {target: target not in errors for target in targets if target not in stopped}
+
+
+def _stopped_on_purpose(node: Node, errors: Collection[str]) -> list[str]:
+    """Return the closed ports of a member that keeps the way back of a major upgrade."""
+    ports = (node.cluster.postgresql.port, node.cluster.patroni.rest_port)
+    return [
+        _port(target, rule)
+        for target in node.cluster.postgres_members
+        for rule in node.cluster.firewall_rules(target)
+        if rule.port in ports and _port(target, rule) in errors and _may_connect(node.host, rule)
+        if way_back_on(node, target.name)
+    ]
 
 
 def ports_to_try(cluster: Cluster, source: Host, names: Sequence[str]) -> list[str]:

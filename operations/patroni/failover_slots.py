@@ -1,6 +1,7 @@
 """Replication slots: a service on each member keeps them usable."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 from pyinfra import host
 from pyinfra.api import StringCommand
@@ -13,6 +14,7 @@ from operations.util.files import File
 from operations.util.reading import read
 from operations.util.wait import wait_until
 from pgha.cluster import Node
+from pgha.errors import ClusterError
 from pgha.safety import PatroniMember
 from pgha.versions import Feature
 
@@ -70,6 +72,23 @@ def wait_copied(node: Node) -> None:
             "Look at `journalctl -u patroni` on the replicas.",
         )  # fmt: skip
     host.noop("the replicas have the same slots")
+
+
+@operation("Wait until this replica has copied the replication slots")
+def wait_for_copies(node: Node) -> None:
+    """Give a new replica time to copy the slots. The health checks report those that it lacks."""
+    active = set(run.active_hosts()) - {node.name}
+    others = [member.name for member in node.cluster.postgres_members if member.name in active]
+
+    def has_copies() -> bool:
+        own = read(LogicalSlots, fresh=True, **node.server)
+        is_primary = own is not None and not own["in_recovery"]
+        return is_primary or not any(missing_copies(node, name, node.name) for name in others)
+
+    if node.cluster.has_logical_replication:
+        with suppress(ClusterError):  # a copy is complete only when its subscriber has connected
+            wait_until("copies of the replication slots", has_copies, COPIED_SECONDS, "")
+    host.noop("waiting changes nothing")
 
 
 def _has_changed(node: Node, replica: str) -> bool:

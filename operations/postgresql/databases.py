@@ -81,7 +81,7 @@ def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
         yield f"not created again: the replication slot {slot} was lost. {slots.LOST_HINT}"
     for access in adoption.locked_out_owners(wanted, state):
         yield f'the new owner ends the access of {access} (to keep it, add the role to "connect")'
-    if others := databases.undeclared(wanted, state):
+    if others := databases.undeclared(_wanted(node), state):  # with its slots, also in a restore
         drop = '(to drop one, set it to {"state": "absent"})'
         yield f"not in the settings, and kept: {', '.join(others)} {drop}"
 

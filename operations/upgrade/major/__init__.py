@@ -58,6 +58,8 @@ def deploy(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     wait_for_all()
     if node.name == plan.keeper:
         members.note_finished(node=new)
+    if is_upgraded:
+        failover_slots.wait_for_copies(node=new)
     until = f" {plan.keeper} keeps PostgreSQL {plan.old} until day2/upgrade_keep.py runs."
     _finish(new, secrets, until if plan.keeper else "")
 
@@ -98,6 +100,7 @@ def keep(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         _configure_member(new, secrets)
         patroni.members.wait_healthy(node=new)
         members.remove_files(node=new)
+        failover_slots.wait_for_copies(node=new)
     run.barrier("health checks")
     checks.deploy(new, secrets)
 

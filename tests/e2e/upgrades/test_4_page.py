@@ -68,7 +68,9 @@ def test_a_subscriber_misses_nothing_in_a_major_upgrade(folder: Folder) -> None:
     output = follow(folder, "pgha upgrade --major 19 --test")
     assert re.search(r"from PostgreSQL 18\.\d+ to 19.*: passed", output)
     with writing(folder, PROXY) as writes:
-        follow(folder, "pgha upgrade --major 19", "--confirm pgha")
+        output = follow(folder, "pgha upgrade --major 19", "--confirm pgha")
+        assert "not in the settings" not in output
+        assert re.search(r"firewall +ok", output)
         with (folder.path / "group_data" / "all.py").open("a") as settings:
             settings.write(printed("upgrades", "postgresql_version = 19"))
         follow(folder, "pgha upgrade --keep", "-y")

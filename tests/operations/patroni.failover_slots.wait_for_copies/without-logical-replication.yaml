@@ -1,0 +1,1 @@
+noop: waiting changes nothing
