@@ -56,7 +56,7 @@ def _check(name: str, evaluate: Callable[..., Any]) -> str:
     passes, _, action = text.partition(" Do: ")
     if not action:
         raise SystemExit(f'the docstring of the check {name} lacks a line "Do: …"')
-    return f"\n## {name}\n\n{passes}\n\n**Otherwise:** {with_links(action)}\n"
+    return f"\n## {name}\n\n{passes}\n\n**If not:** {with_links(action)}\n"
 
 
 PAGES = {ROOT / "docs" / "alerts.md": alerts_page, ROOT / "docs" / "checks.md": checks_page}
