@@ -103,7 +103,7 @@ test-faults: .venv/ready  ## inject every fault twice under load, or some: FAULT
 	$(call on_containers,-m e2e tests/e2e/test_faults.py)
 
 test-upgrades: export PGHA_TESTBED = pgha-test
-test-upgrades: .venv/ready  ## upgrade packages, PostgreSQL and the operating system under load (an hour)
+test-upgrades: .venv/ready  ## upgrade packages, PostgreSQL and the operating system under load (over an hour)
 	$(call on_containers,-m e2e tests/e2e/upgrades)
 
 debian-smoke: export PGHA_TESTBED = pgha-test

@@ -83,5 +83,8 @@ def test_a_subscriber_misses_nothing_in_a_major_upgrade(folder: Folder) -> None:
         lambda: received("SELECT count(*), sum(id) FROM written") == [rows],
         deadlines.REJOIN,
     )
-    folder.run("pgha check")
+    # The former primary needs up to a minute to copy the slot.
+    bed.wait_until(
+        "all checks", lambda: not folder.shell("pgha check").returncode, deadlines.REJOIN
+    )
     assert "This deploy changed nothing." in folder.run("pgha deploy")
