@@ -17,7 +17,7 @@ from tests.testbed.engine import docker
 from tests.testbed.hosts import hosts, selected
 
 IMAGES = control.ROOT / "docs" / "images"
-SIZES = {"live-page.png": (1100, 670), "live-page-phone.png": (500, 880)}
+SIZES = {"live-page.png": (1100, 645), "live-page-phone.png": (500, 880)}
 # Chromium's own services would only try to reach the internet.
 FLAGS = (
     *("--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--no-proxy-server"),
