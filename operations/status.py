@@ -177,7 +177,7 @@ def _endpoints(cluster: Cluster) -> list[str]:
 
 def _live_page(cluster: Cluster, monitoring: Host) -> str:
     if not cluster.monitoring.page_networks:
-        return 'see "Monitor the cluster" in docs/monitoring.md'
+        return "pgha live opens it"
     return f"http://{monitoring.address}:{PROMETHEUS_PORT}/consoles/cluster.html"
 
 

@@ -72,7 +72,7 @@ def test_status_says_where_the_live_page_is(capsys: pytest.CaptureFixture[str]) 
     monitored = {"groups": {"pgbackrest": ["pgbackrest", "monitoring"]}}
     facts = {"PatroniStatus": {"node1": "leader"}}
     screen = printed(capsys, facts=facts, cluster=monitored)
-    assert '  live page    see "Monitor the cluster" in docs/monitoring.md\n' in screen
+    assert "  live page    pgha live opens it\n" in screen
     viewers = {"monitoring_page_networks": ["10.2.0.0/24"]}
     screen = printed(capsys, facts=facts, cluster=monitored | viewers)
     assert "  live page    http://10.0.0.41:9090/consoles/cluster.html\n" in screen
