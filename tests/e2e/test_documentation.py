@@ -138,7 +138,8 @@ def test_restore_a_table(accident: None) -> None:
 
 def test_restore_the_cluster(accident: None) -> None:
     run(printed("restore", '+01:00" --preview'))
-    run(printed("restore", 'pgha restore "2026-03-01 14:29:00+01:00"\n') + " --confirm pgha")
+    restore = printed("restore", 'pgha restore "2026-03-01 14:29:00+01:00"\n').strip()
+    run(f"{restore} --confirm pgha")
     assert orders() == 10
     for node in bed.NODES:
         run_on(node, printed("restore", "sudo rm -rf /data/pgdata.before-*").splitlines()[0])
