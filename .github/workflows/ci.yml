@@ -1,4 +1,4 @@
-# This workflow has never run. docs/platforms.md lists what was tested, and how.
+# This workflow has never run. docs/limits.md lists what is not tested.
 name: ci
 on:
   push:
