@@ -163,7 +163,7 @@ def test_every_alert_says_what_to_do() -> None:
 
 
 @pytest.mark.parametrize(
-    ("networks", "address"), [([], "localhost"), (["10.2.0.0/24"], "10.0.0.41")]
+    ("networks", "address"), [([], "127.0.0.1"), (["10.2.0.0/24"], "10.0.0.41")]
 )
 def test_each_alert_links_to_its_entry_on_the_monitoring_host(
     networks: list[str], address: str

@@ -299,7 +299,7 @@ def sources() -> list[Path]:
 
 
 def test_no_unencrypted_http() -> None:
-    """The exceptions are connections to 127.0.0.1, and the live page, which holds no secrets."""
+    """The exceptions are connections to 127.0.0.1, and links to pages without secrets."""
     for host, path, text in texts():
         assert "http://" not in text.replace("http://127.0.0.1:", ""), (host, path)
     urls = [
@@ -312,6 +312,7 @@ def test_no_unencrypted_http() -> None:
         ("haproxy.py", "http://127.0.0.1:{port}/;csv"),
         ("grafana-datasource.yml.j2", "http://127.0.0.1:{{"),
         ("status.py", "http://{monitoring.address}:{PROMETHEUS_PORT}/consoles/cluster.html"),
+        ("server.py", "http://{address}:{PROMETHEUS_PORT}/consoles/alerts.html"),
     }
 
 

@@ -153,7 +153,7 @@ def alerts(cluster: Cluster) -> str:
     groups = alert_groups(cluster)
     for server in cluster.group("monitoring"):
         # Without page_networks, users reach Prometheus through an SSH tunnel.
-        address = server.address if cluster.monitoring.page_networks else "localhost"
+        address = server.address if cluster.monitoring.page_networks else "127.0.0.1"
         page = f"http://{address}:{PROMETHEUS_PORT}/consoles/alerts.html"
         for rule in (rule for group in groups for rule in group["rules"]):
             rule["annotations"]["runbook_url"] = f"{page}#{rule['alert']}"
