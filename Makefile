@@ -171,7 +171,7 @@ lock: .venv/ready  ## pin the newest versions that pyproject.toml allows, with h
 
 # promtool tests the alerts. Debian's package would also start Prometheus, so only its program is used.
 $(BIN)/promtool: .venv/ready
-	@if command -v promtool >/dev/null; then ln -sf "$$(command -v promtool)" $@; else \
+	@if [ -x $@ ]; then :; elif command -v promtool >/dev/null; then ln -sf "$$(command -v promtool)" $@; else \
 	    folder=$$(mktemp -d) && cd $$folder && chmod 755 . && \
 	    { apt-get -q download prometheus || { apt-get -q update && apt-get -q download prometheus; }; } && \
 	    dpkg -x prometheus_*.deb . && mv usr/bin/promtool "$(CURDIR)/$@" && rm -rf $$folder; fi \
