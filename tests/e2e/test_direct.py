@@ -48,7 +48,7 @@ def test_libpq_finds_the_right_member_and_system_roles_are_rejected(cluster: Non
         finds_standby("any")
 
 
-def _writes_elsewhere(old: str):  # type: ignore[no-untyped-def]
+def _writes_elsewhere(old: str):
     def writes() -> bool:
         try:
             with bed.connect(5432, host=MEMBERS, target_session_attrs="read-write") as connection:
