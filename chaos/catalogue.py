@@ -25,13 +25,17 @@ from chaos.steps import (
     RECONNECT,
     Step,
     do_nothing,
+    in_order,
     isolate,
+    isolate_from_one_replica,
+    isolate_from_replicas,
     one_by_one,
     place_etcd_leader,
     power,
     send_signal,
     shell,
     switch_over,
+    wait_for_early_failover,
 )
 from chaos.target import Target
 from pgha.metrics import PORTS
@@ -77,6 +81,10 @@ class Fault:
 # Longer than the leader lock's TTL: an isolated or frozen primary has lost the lock by then.
 BEYOND_TTL = 30.0
 BETWEEN_STARTS = 5.0
+# Replicas vote 3 to 3.5 s after the loss of the primary, so the outcome differs between trials.
+DURING_VOTE = 3.2
+# The kernel would close the connections of a container, but a host without power cannot.
+CUT_POWER = in_order(isolate(), power("kill"))
 STOP_ETCD, START_ETCD = shell("systemctl stop etcd"), shell("systemctl start --no-block etcd")
 # For real clusters: a timer on the host starts the member again, even if the drill is killed.
 STOP_ETCD_FOR_A_MINUTE = shell(
@@ -130,14 +138,16 @@ FAULTS: dict[str, Fault] = {
         ),
         Fault(
             "primary-killed", "the primary's host loses power; etcd's leader is on another host",
-            primary, power("kill"), power("start"),
-            prepare=place_etcd_leader(False), changes_primary=True,
+            primary, CUT_POWER, power("start"),
+            prepare=in_order(place_etcd_leader(False), wait_for_early_failover),
+            changes_primary=True,
         ),
         Fault(
             "primary-and-etcd-leader-killed",
             "the primary's host loses power; etcd's leader is on the same host",
-            primary, power("kill"), power("start"),
-            prepare=place_etcd_leader(True), changes_primary=True,
+            primary, CUT_POWER, power("start"),
+            prepare=in_order(place_etcd_leader(True), wait_for_early_failover),
+            changes_primary=True,
         ),
         Fault(
             "primary-paused", "the primary's host is frozen until its leader lock has expired",
@@ -149,11 +159,37 @@ FAULTS: dict[str, Fault] = {
         ),
         Fault(
             "primary-isolated", "the primary is isolated from all other hosts",
-            primary, isolate(), RECONNECT, duration=BEYOND_TTL, changes_primary=True,
+            primary, isolate(), RECONNECT,
+            prepare=wait_for_early_failover, duration=BEYOND_TTL, changes_primary=True,
         ),
         Fault(
             "primary-receives-nothing", "the primary can send to other hosts, but receives nothing",
-            primary, isolate(["input"]), RECONNECT, duration=BEYOND_TTL, changes_primary=True,
+            primary, isolate(["input"]), RECONNECT,
+            prepare=wait_for_early_failover, duration=BEYOND_TTL, changes_primary=True,
+        ),
+        Fault(
+            "primary-sends-nothing", "the primary receives from other hosts, but cannot send",
+            primary, isolate(["output"]), RECONNECT,
+            prepare=wait_for_early_failover, changes_primary=True,
+        ),
+        Fault(
+            "primary-suspended",
+            "the primary's host freezes with its network, and continues just after the failover",
+            primary, in_order(isolate(), power("pause")), in_order(power("unpause"), RECONNECT),
+            prepare=wait_for_early_failover, changes_primary=True,
+        ),
+        Fault(
+            "primary-back-during-vote", "the primary is isolated until the replicas vote",
+            primary, isolate(), RECONNECT, prepare=wait_for_early_failover, duration=DURING_VOTE,
+        ),
+        Fault(
+            "primary-cut-from-one", "one replica loses the primary, and the others do not",
+            primary, isolate_from_one_replica, RECONNECT,
+            prepare=wait_for_early_failover, duration=8, expected="no write fails",
+        ),
+        Fault(
+            "primary-cut-from-all", "all replicas lose the primary, which still reaches etcd",
+            primary, isolate_from_replicas, RECONNECT, prepare=wait_for_early_failover, duration=8,
         ),
         Fault(
             "replica-killed", "a replica's host loses power",

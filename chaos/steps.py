@@ -10,6 +10,7 @@ Step = Callable[[Target, Sequence[str]], None]
 """Takes the cluster and the names of the hosts to act on."""
 
 TABLE = "inet pgha_fault"
+MEMBER_PORTS = (5432, 8008)
 
 
 def do_nothing(target: Target, hosts: Sequence[str]) -> None:
@@ -50,7 +51,7 @@ def send_signal(signal: str, *processes: str) -> Step:
     return shell(f"kill -s {signal} {' '.join(processes)}")
 
 
-def _nft(rules: str) -> str:
+def nft(rules: str) -> str:
     """Return a command that loads nftables rules through firewalld's own Python library.
 
     Hosts have that library, but not always the `nft` command.
@@ -63,11 +64,16 @@ def _nft(rules: str) -> str:
     return f"python3 -c {json.dumps(script)} <<'END'\n{rules}\nEND"
 
 
-def isolate(directions: Sequence[str] = ("input", "output"), ports: Sequence[int] = ()) -> Step:
+def isolate(
+    directions: Sequence[str] = ("input", "output"),
+    ports: Sequence[int] = (),
+    peers: str = "{others}",
+) -> Step:
     """Drop the traffic between each host and the other hosts of the cluster.
 
     + directions: "input", "output" or both, as seen from the host
     + ports: TCP ports on either side; all traffic if empty
+    + peers: the addresses of only some hosts, separated by commas
     """
     rules = [f"add table {TABLE}", f"flush table {TABLE}"]
     for direction in directions:
@@ -77,14 +83,43 @@ def isolate(directions: Sequence[str] = ("input", "output"), ports: Sequence[int
         numbers = ", ".join(map(str, ports))
         matches = [f"tcp {side} {{ {numbers} }} " for side in ("dport", "sport")] if ports else [""]
         rules += [
-            f"add rule {TABLE} {direction} ip {peer} {{ {{others}} }} {match}drop"
-            for match in matches
+            f"add rule {TABLE} {direction} ip {peer} {{ {peers} }} {match}drop" for match in matches
         ]
-    return shell(_nft("\n".join(rules)))
+    return shell(nft("\n".join(rules)))
 
 
-RECONNECT = shell(_nft(f"add table {TABLE}\ndelete table {TABLE}"))
+RECONNECT = shell(nft(f"add table {TABLE}\ndelete table {TABLE}"))
 """Removes the rules of `isolate`."""
+
+
+def isolate_from_one_replica(target: Target, hosts: Sequence[str]) -> None:
+    """Drop the traffic between the primary and one replica; etcd's members still talk."""
+    replica = next(name for name in target.names("postgres") if name not in hosts)
+    isolate(ports=MEMBER_PORTS, peers=target.addresses[replica])(target, hosts)
+
+
+def isolate_from_replicas(target: Target, hosts: Sequence[str]) -> None:
+    """Drop the traffic between the primary and all replicas; it keeps etcd and its clients."""
+    replicas = [target.addresses[name] for name in target.names("postgres") if name not in hosts]
+    isolate(ports=MEMBER_PORTS, peers=", ".join(replicas))(target, hosts)
+
+
+def in_order(*steps: Step) -> Step:
+    def step(target: Target, hosts: Sequence[str]) -> None:
+        for each in steps:
+            each(target, hosts)
+
+    return step
+
+
+def wait_for_early_failover(target: Target, hosts: Sequence[str]) -> None:
+    """Wait until the other members watch the primary: they ignore a lock that is too young."""
+    status = "systemctl show --value --property StatusText pgha-early-failover"
+    others = [name for name in target.names("postgres") if name not in hosts]
+    wait_until(
+        "early failover to be on",
+        lambda: all(target.output(name, status).startswith("on:") for name in others),
+    )
 
 
 def switch_over(target: Target, hosts: Sequence[str]) -> None:

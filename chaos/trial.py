@@ -122,6 +122,8 @@ def run(
             time.sleep(fault.duration)
             if fault.changes_primary:
                 wait_until("another primary", lambda: target.primary() not in ("", primary))
+                elected = time.time()  # a host that returns would end the sessions that hang
+                wait_until("a write to the new primary", lambda: result.has_write_since(elected))
         finally:
             trial.fault_ended = time.time()
             fault.recover(target, hosts)

@@ -14,6 +14,9 @@ cluster_client_networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]
 #   strict   One replica, always. If no replica is available, writes stop.
 #   async    Nothing. A failover can lose the latest commits.
 cluster_durability = "quorum"
+# Replicas replace a primary that none of them has reached for 15 % of patroni_ttl (3 s). With False
+# or "async" durability, and while a replica is missing, they wait for all of patroni_ttl.
+cluster_early_failover = True
 
 # This profile sets all timings that are None, and so how soon a failure is detected:
 #   fast     Use it for hosts in one region.
@@ -175,8 +178,8 @@ packages_epel_url = "https://dl.fedoraproject.org/pub/epel"
 # --- Patroni -----------------------------------------------------------------------------------
 patroni_rest_port = 8008                    # Patroni's REST API listens here.
 patroni_namespace = "/service/"             # Patroni's keys in etcd begin with this prefix.
-# The leader lock expires after this many seconds (fast 20, relaxed 45). If the primary's host is
-# lost, writes stop for about as long. It must exceed loop_wait + 2 * retry_timeout.
+# The leader lock expires after this many seconds (fast 20, relaxed 45). Without an early failover,
+# a lost primary stops writes for about as long. It must exceed loop_wait + 2 * retry_timeout.
 patroni_ttl = None
 # Patroni checks PostgreSQL and renews the lock at this interval, in seconds (fast 3, relaxed 10).
 patroni_loop_wait = None

@@ -19,7 +19,7 @@ from pgha.tls import CA_FILE, ServiceIdentity
 from pgha.versions import Feature
 
 UNIT = "haproxy.service"
-CONFIG = "/etc/haproxy/haproxy.cfg"
+CONFIG, LOST_PRIMARY = "/etc/haproxy/haproxy.cfg", "/etc/haproxy/pgha-lost-primary.lua"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/pgha.conf"
 LOG = "/var/lib/haproxy/dev/log"
 # Older versions reject the keywords of these features.
@@ -44,6 +44,7 @@ def configure(node: Node) -> Commands:
     A reload keeps established connections. A changed drop-in needs a restart, which closes them.
     """
     supports = {each.name.lower(): packages.supports(node, each) for each in FEATURES}
+    timing = _health_checks(node.cluster.haproxy.check_ms, supports["error_status"])
     content = files.render(
         "haproxy/haproxy.cfg.j2",
         cluster=node.cluster,
@@ -51,17 +52,22 @@ def configure(node: Node) -> Commands:
         supports=supports,
         metrics_port=PORTS["haproxy"],
         exporter=ServiceIdentity("prometheus", node.name),
-        **_health_checks(node.cluster.haproxy.check_ms, supports["error_status"]),
+        lost_primary=LOST_PRIMARY,
+        **timing,
     )
     # The drop-in comes last, in one command with the restart: an interrupted run cannot leave
     # HAProxy running without it.
     has_selinux = not node.platform.is_debian
     drop_in = files.render("haproxy/service.conf.j2", has_selinux=has_selinux)
-    desired = [File(CONFIG, content, check="haproxy -c -q -f {}"), File(DROP_IN, drop_in)]
+    desired = [
+        File(LOST_PRIMARY, files.render("haproxy/lost-primary.lua.j2", **timing)),
+        File(CONFIG, content, check="haproxy -c -q -f {}"),
+        File(DROP_IN, drop_in),
+    ]
     if has_selinux:  # it does not let systemd create the mount point
         desired.insert(0, File(LOG, "The system's log is mounted here.\n", "haproxy", "haproxy"))
     # A reload starts new workers, which also read the CA file again.
-    yield from services.apply(UNIT, desired, [DROP_IN], reload_for=[CONFIG, CA_FILE])
+    yield from services.apply(UNIT, desired, [DROP_IN], reload_for=[LOST_PRIMARY, CONFIG, CA_FILE])
 
 
 @operation("Wait for HAProxy's health checks")
@@ -161,6 +167,7 @@ def _health_checks(check_ms: int, has_error_status: bool) -> dict[str, int]:
         # checks over check_ms, and `primary_now` gives up on a dead host after fast_check_ms.
         "first_checks_ms": check_ms + fast_check_ms + 500,
         "rw_fall": rw_fall,
-        # A failed check of a dead host takes twice check_ms: two attempts end before the last one.
-        "connect_ms": rw_fall * check_ms // 2,
+        # Two attempts to connect, and the pause between them, end before sessions are closed.
+        "connect_ms": check_ms + fast_check_ms,
+        "attempts_ms": 3 * check_ms + min(check_ms + fast_check_ms, 1000),
     }

@@ -88,6 +88,11 @@ class Platform:
         return f"/etc/patroni/{'config' if self.is_debian else 'patroni'}.yml"
 
     @property
+    def patroni_python(self) -> str:
+        """Return the interpreter that Patroni's package needs, and so has PyYAML."""
+        return "/usr/bin/python3" if self.is_debian else "/usr/bin/python3.12"
+
+    @property
     def postgresql_bin(self) -> str:
         if self.is_debian:
             return f"/usr/lib/postgresql/{self.postgresql_version}/bin"

@@ -1,6 +1,6 @@
 """A model of a failover that does not wait for the TTL of the leader lock.
 
-No service implements this protocol yet:
+pgha/early_failover implements this protocol:
 
 1. A replica that has lost the primary fences itself: it receives and confirms no more WAL.
 2. It then votes in etcd, for this revision of the lock.

@@ -20,7 +20,7 @@ class Archive:
         self.folder, self.log, self.status = folder, folder / "log", folder / "status"
         text = files.render(
             "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder,
-            controldata=folder / "pg_controldata", notice_seconds=3,
+            controldata=folder / "pg_controldata", notice_seconds=3, fence=folder / "fence",
         )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"
@@ -63,6 +63,14 @@ def test_first_request_fails_without_a_query(archive: Archive) -> None:
 def test_second_request_queries_the_repository(archive: Archive) -> None:
     assert [archive.get(SEGMENT), archive.get(SEGMENT)] == [1, 0]
     assert archive.log.read_text() == (f"--stanza=pgha archive-get {SEGMENT} pg_wal/RECOVERYXLOG\n")
+
+
+def test_an_early_failover_does_not_wait_for_the_repository(archive: Archive) -> None:
+    fence = archive.folder / "fence"
+    fence.touch()
+    assert [archive.get(SEGMENT), archive.get(SEGMENT), archive.queries] == [1, 1, []]
+    os.utime(fence, (time.time() - 11,) * 2)  # the other replicas disagree
+    assert [archive.get(SEGMENT), archive.get(SEGMENT), archive.queries] == [1, 0, [SEGMENT]]
 
 
 def test_a_repository_that_delivers_is_queried_at_once(archive: Archive) -> None:

@@ -48,7 +48,7 @@ def test_some_faults_are_slow_or_need_more_members() -> None:
 def test_docs_have_a_row_for_every_fault() -> None:
     page = Path("docs/failure-modes.md").read_text()
     rows = {line.split("`")[1]: line for line in page.splitlines() if line.startswith("| `")}
-    assert rows.keys() == FAULTS.keys()
+    assert {name.removesuffix("-after-ttl") for name in rows} == FAULTS.keys()
     in_drills = {name for name, line in rows.items() if "*(drill)*" in line}
     assert in_drills == {name for name, fault in FAULTS.items() if fault.drill}
 

@@ -24,7 +24,7 @@ from operations.etcd import auth as etcd_auth
 from operations.etcd import members as etcd
 from operations.monitoring import exporters, server
 from operations.packages import updates
-from operations.patroni import failover_slots, takeover
+from operations.patroni import early_failover, failover_slots, takeover
 from operations.patroni import members as patroni
 from operations.pgbackrest import clones, repositories, restore_test
 from operations.pgbackrest import hosts as pgbackrest
@@ -79,6 +79,7 @@ OPERATIONS: dict[str, list[Any]] = {
         ssh_trust.exchange_keys,
         pgbackrest.configure_database_host,
         patroni.configure,
+        early_failover.configure,
         clones.configure_source,
     ],
     "haproxy": [system.configure, pgbouncer.create_user, haproxy.configure, pgbouncer.configure],
@@ -236,6 +237,8 @@ def _included(template: str) -> list[str]:
 def test_rendered_files_contain_no_template_tags_or_missing_values() -> None:
     for host, path, text in texts():
         assert text.endswith("\n"), path
+        if path.endswith(".py"):  # copied, not rendered
+            continue
         has_own_braces = path == server.RULES or path.startswith(server.GRAFANA)
         tags = r"\[\[|\[%" if has_own_braces else r"\{[{%#]|[}%#]\}"
         assert not re.search(rf"{tags}|\bNone\b|Undefined", text), (host, path)
@@ -604,7 +607,9 @@ def test_attempts_to_connect_end_before_haproxy_closes_sessions() -> None:
         in (config["listen rw"])
     )
     for name in ("listen rw", *LISTENERS):
-        assert {"timeout connect 3000ms", "retries 1"} <= set(config[name])
+        assert {"timeout connect 1500ms", "retries 1"} <= set(config[name])
+    script = text_of("debian", "haproxy", haproxy.LOST_PRIMARY)
+    assert "ATTEMPTS_MS = 200, 4000" in script, "two attempts, and a second between them"
     assert "use_backend last_primary if { nbsrv(primary_now) eq 0 }" in config["listen rw"]
     assert all(" abns@pgha-last-primary " in line for line in config["backend last_primary"])
     assert "shutdown-sessions" not in " ".join(config["listen to_last_primary"])
@@ -647,14 +652,14 @@ def test_connections_of_pgbouncer_wait_for_a_primary() -> None:
     assert "server next_primary abns@pgha-next-primary" in config["backend pools"]
     waiting = config["listen next_primary"]
     assert {"retries 30", "server no_primary 127.0.0.1:1 backup"} <= set(waiting)
-    assert "timeout connect 4000ms" in config["backend pools"], "longer than the checks below need"
+    assert "timeout connect 3000ms" in config["backend pools"], "longer than the checks below need"
     assert "default-server inter 1000ms rise 1 fall 1" in waiting
     assert any(
         line.startswith("server node1 abns@pgha-node1 check addr 10.0.0.11 ") for line in waiting
     )
     assert config["listen next_primary_node1"] == [
         "bind abns@pgha-node1",
-        "timeout connect 3000ms",
+        "timeout connect 1500ms",
         "retries 1",
         "server node1 10.0.0.11:5432 track rw/node1 on-marked-down shutdown-sessions",
     ]

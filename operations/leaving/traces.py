@@ -9,7 +9,7 @@ from operations import haproxy, keepalived, pgbouncer, system
 from operations.etcd import members as etcd
 from operations.monitoring import server as prometheus
 from operations.packages import apt
-from operations.patroni import failover_slots
+from operations.patroni import early_failover, failover_slots
 from operations.pgbackrest import clones, hosts, repositories
 from operations.pgbackrest.repositories import UNITS
 from operations.util.errors import readable
@@ -55,7 +55,7 @@ def of(node: Node) -> dict[str, Traces]:
             (keepalived.DROP_IN, pgbouncer.DROP_IN, haproxy.DROP_IN, keepalived.CONFIG,
              pgbouncer.CONFIG, haproxy.CONFIG, f"{UNITS}/{pgbouncer.PAUSE_UNIT}",
              pgbouncer.PAUSE_SCRIPT),
-            (f"{DIRECTORY}/pgbouncer", "/run/haproxy-admin.sock"),
+            (f"{DIRECTORY}/pgbouncer", haproxy.LOST_PRIMARY, "/run/haproxy-admin.sock"),
         ),
         "pgbackrest": Traces(
             (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*"),
@@ -66,10 +66,11 @@ def of(node: Node) -> dict[str, Traces]:
         ),
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
-             failover_slots.UNIT_FILE, hosts.SERVER_UNIT, f"{UNITS}/{major.UNIT}"),
+             failover_slots.UNIT_FILE, early_failover.UNIT_FILE, hosts.SERVER_UNIT,
+             f"{UNITS}/{major.UNIT}"),
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
-             major.WORK, "/run/pgha-upgrade"),
+             major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)

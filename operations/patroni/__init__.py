@@ -4,7 +4,14 @@ Nothing here restarts a running member with systemctl: that could cause a failov
 """
 
 from operations import pgbouncer, postgresql, record, run
-from operations.patroni import dynamic_config, failover_slots, members, parameters, timeouts
+from operations.patroni import (
+    dynamic_config,
+    early_failover,
+    failover_slots,
+    members,
+    parameters,
+    timeouts,
+)
 from operations.postgresql import databases
 from operations.util import selinux
 from pgha.cluster import Node
@@ -26,6 +33,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     members.wait_healthy(node=node)
     pgbouncer.grant_auth_query(node=node)
     failover_slots.configure(node=node)
+    early_failover.configure(node=node)
     dynamic_config.wait_applied(node=node)
     timeouts.exempt_roles(node=node)
     if is_first:

@@ -12,6 +12,7 @@ from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
 from facts.postgresql import ProcessedBytes
 from operations import Commands, operation, packages
+from operations.patroni import early_failover
 from operations.util import files
 from operations.util.files import Directory, File
 from operations.util.reading import read
@@ -19,6 +20,7 @@ from operations.util.wait import look_at, wait_until
 from pgha import wal
 from pgha.access import pg_hba, pg_ident
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
+from pgha.early_failover import fence
 from pgha.patroni_config import APPLIED, dynamic_configuration
 from pgha.safety import PatroniMember
 from pgha.secrets import Secrets
@@ -172,6 +174,8 @@ def desired_files(node: Node, secrets: Secrets) -> list[File | Directory]:
                 port=cluster.postgresql.port,
                 wait_new_leader=WAIT_NEW_LEADER,
                 data_dir=cluster.postgresql.data_dir,
+                fence=fence.FILE,
+                early_failover=early_failover.UNIT,
             ),
         ),
         _patroni_config(node, secrets),

@@ -20,6 +20,7 @@ from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import retry
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
+from pgha.early_failover import fence
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
@@ -39,6 +40,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         "pgbackrest/pgha-archive-get.j2",
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
+        fence=fence.FILE,
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         # Until HAProxy's next check, a second for it, and one for a repeated connection.
         notice_seconds=math.ceil(cluster.haproxy.check_ms / 1000) + 2,

@@ -36,6 +36,7 @@ class General(Component, prefix="cluster_", effect=Effect.RELOAD):
         min_length=1, description='a list of networks without host bits, such as ["10.0.0.0/8"]'
     )
     durability: Literal["quorum", "strict", "async"] = Field(description="quorum, strict or async")
+    early_failover: bool = Field(description="True or False")
     timing: Annotated[Literal["fast", "relaxed"], Effect.ETCD] = Field(
         description="fast or relaxed"
     )

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measure how long writes stop and how many are lost, for every fault.
 
-    python -m tests.bench.failover                    # faults with a goal, 20 times each: two hours
+    python -m tests.bench.failover                    # faults with a goal, 20 times each
     python -m tests.bench.failover --only switchover primary-killed --repeats 5
     python -m tests.bench.failover --rounds 100       # random faults, for hours
     python -m tests.bench.failover --no-fault 30      # 30 minutes of load without a fault
@@ -20,10 +20,11 @@ from dataclasses import asdict, replace
 from random import Random
 
 from chaos import archive, baseline, catalogue
-from chaos.catalogue import FAULTS
+from chaos.catalogue import FAULTS, Fault
+from chaos.steps import Step, in_order, shell
 from tests.bench import failover_page
 from tests.bench.deploy import TESTBED, BenchError, attempt, run_testbed, say
-from tests.bench.failover_page import GOALS, Record
+from tests.bench.failover_page import AFTER_TTL, MEASURED, Record
 from tests.testbed import control
 from tests.testbed.control import ROOT
 from tests.testbed.hosts import STATE
@@ -52,7 +53,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
-    kinds = [*FAULTS, *(goal.kind for goal in GOALS if goal.kind not in FAULTS)]
+    kinds = [*dict.fromkeys([*FAULTS, *MEASURED])]
     parser.add_argument("--only", nargs="+", choices=kinds, help="faults to inject")
     parser.add_argument("--repeats", type=int, default=20, help="number of trials for each fault")
     parser.add_argument("--rounds", type=int, help="inject this number of random faults instead")
@@ -76,7 +77,7 @@ def measure(options: argparse.Namespace) -> None:
         for fault in catalogue.schedule(options.seed, options.rounds, faults):
             run_trial(fault.name, random)
     elif options.only or not options.no_fault:
-        repeat_trials(options.only or [goal.kind for goal in GOALS], options.repeats, random)
+        repeat_trials(options.only or MEASURED, options.repeats, random)
     if problems := archive.problems(target):
         raise BenchError(f"the archive is incomplete: {problems[0]}")
 
@@ -92,7 +93,9 @@ def repeat_trials(kinds: Sequence[str], times: int, random: Random) -> None:
 def run_trial(kind: str, random: Random) -> None:
     """Inject a fault and save its effect."""
     is_pooled = kind == "switchover-pooled"
-    fault = FAULTS["switchover" if is_pooled else kind]
+    fault = FAULTS["switchover" if is_pooled else kind.removesuffix(AFTER_TTL)]
+    if kind.endswith(AFTER_TTL):
+        fault = without_early_failover(fault)
     if kind == "etcd-lost":
         fault = replace(fault, duration=ETCD_LOST_SECONDS)
     plan = control.load_plan(TESTBED, control.POOLED if is_pooled else control.RW)
@@ -102,6 +105,20 @@ def run_trial(kind: str, random: Random) -> None:
     say(str(trial))
     if not trial.passed:
         raise BenchError(f"{kind} violated an invariant: {trial}", [f"see {folder}"])
+
+
+def without_early_failover(fault: Fault) -> Fault:
+    """Return a fault of the primary's host during which the replicas wait for the TTL."""
+
+    def on_replicas(action: str) -> Step:
+        command = shell(f"systemctl {action} pgha-early-failover")
+        return lambda target, hosts: command(target, [*{*target.names("postgres")} - {*hosts}])
+
+    return replace(
+        fault,
+        prepare=in_order(fault.prepare, on_replicas("stop")),
+        recover=in_order(on_replicas("start"), fault.recover),
+    )
 
 
 def measure_baseline(seconds: float, random: Random) -> None:

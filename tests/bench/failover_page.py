@@ -20,7 +20,7 @@ from tests.testbed.control import ROOT
 class Record:
     """One line of results/failover.jsonl.
 
-    + kind: name of a fault, "switchover-pooled" or "no-fault"
+    + kind: name of a fault, also with AFTER_TTL, "switchover-pooled" or "no-fault"
     + result: fields of the `Trial` or the `Baseline`
     + by: "bench", which had the machine to itself, or "tests", which may not
     """
@@ -48,7 +48,9 @@ def latest(records: Sequence[Record], kind: str) -> Trials:
 
 
 def outages(records: Sequence[Record], kind: str) -> list[float]:
-    """Return how long each trial of a fault stopped writes."""
+    """Return how long each trial of a fault stopped writes; if compared, in the last run."""
+    if kind in COMPARED:
+        return _values(latest(records, kind))
     return [record.result["outage"] for record in records if record.kind == kind]
 
 
@@ -85,17 +87,18 @@ def _keeps_timeline(trials: Trials) -> bool:
     return all(trial["timeline"][0] == trial["timeline"][1] for trial in trials)
 
 
+def _is_early(trials: Trials) -> bool:
+    return median(_values(trials)) <= 8 and max(_values(trials)) <= 12
+
+
 GOALS = (
     Goal("patroni-killed", "Patroni killed (SIGKILL)", "no failed write, no new timeline",
          lambda t: not _unacknowledged(t) and _keeps_timeline(t)),
     Goal("postmaster-killed", "PostgreSQL killed (SIGKILL)", "p95 ≤ 5 s, max ≤ 10 s",
          lambda t: p95(_values(t)) <= 5 and max(_values(t)) <= 10),
-    Goal("primary-killed", "primary's host loses power", "p50 ≤ 18 s, max ≤ 22 s",
-         lambda t: median(_values(t)) <= 18 and max(_values(t)) <= 22,
-         why="the-loss-of-the-primarys-host-stops-writes-for-20-to-30-s"),
+    Goal("primary-killed", "primary's host loses power", "p50 ≤ 8 s, max ≤ 12 s", _is_early),
     Goal("primary-and-etcd-leader-killed", "host of the primary and of etcd's leader loses power",
-         "max ≤ 25 s",
-         lambda t: max(_values(t)) <= 25, why="etcds-leader-stays-where-it-is"),
+         "p50 ≤ 8 s, max ≤ 12 s", _is_early),
     Goal("switchover", "switchover, write port", "p95 ≤ 2 s",
          lambda t: p95(_values(t)) <= 2, why="a-switchover-stops-writes-for-4-to-6-s"),
     Goal("switchover-pooled", "switchover, pooled port: slowest write", "0 errors, p95 ≤ 3 s",
@@ -109,7 +112,11 @@ GOALS = (
          lambda t: max(_values(t)) <= 3,
          why="a-clean-shutdown-of-the-primarys-host-stops-writes-for-4-s"),
 )  # fmt: skip
-KINDS = tuple(dict.fromkeys([*(goal.kind for goal in GOALS), *FAULTS]))
+# This suffix marks a fault without an early failover. The benchmark measures two in both ways.
+AFTER_TTL, LOST_HOST = "-after-ttl", ("primary-killed", "primary-and-etcd-leader-killed")
+COMPARED = (*LOST_HOST, *(kind + AFTER_TTL for kind in LOST_HOST))
+MEASURED = tuple(dict.fromkeys([*(goal.kind for goal in GOALS), *COMPARED]))
+KINDS = tuple(dict.fromkeys([*MEASURED, *FAULTS, *(name + AFTER_TTL for name in FAULTS)]))
 DECISIONS = "docs/contributors/decisions.md"
 MIN_WRITES, MIN_TRIALS = 360_000, 200
 # These stop writes for as long as the test lets them last, which says nothing about the cluster.

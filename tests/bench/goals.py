@@ -74,12 +74,12 @@ def _cluster(figures: Figures, records: Sequence[Record]) -> Iterator[Goal]:
             "an idle cluster without monitoring, of one core", "45 %", "15 %", used,
             15, " %", "health-checks-are-as-rare-as-failover-allows",
         )  # fmt: skip
-    lost_host = "the-loss-of-the-primarys-host-stops-writes-for-20-to-30-s"
+    lost_host = "the-loss-of-the-primarys-host-stops-writes-for-6-s"
     for kind, what, before, goal, limit, why in (
         ("primary-killed", "writes stop when the primary's host is lost", "22.5 s",
-         "20 s: 1.5 s after the leader lock expires", 20, lost_host),
+         "8 s", 8, lost_host),
         ("primary-and-etcd-leader-killed", "the same, if etcd's leader was there, too", "25.9 s",
-         "20 s", 20, "etcds-leader-stays-where-it-is"),
+         "8 s", 8, lost_host),
         ("switchover", "writes stop in a planned switchover", "4.5 s", "3 s", 3,
          "a-switchover-stops-writes-for-4-to-6-s"),
     ):  # fmt: skip

@@ -316,6 +316,7 @@ def _outputs(name):
                 ["firewalld.service"],
                 ["etcd.service"],
                 ["patroni.service"],
+                ["pgha-early-failover.service"],
                 ["haproxy.service"],
                 ["pgbouncer.service"],
                 ["pgbackrest-backup@full.timer", "pgbackrest-backup@diff.timer"],

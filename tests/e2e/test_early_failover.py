@@ -1,0 +1,154 @@
+"""Replicas replace a lost primary before its lock expires, and nothing else makes them try.
+
+PGHA_MINUTES repeats the disturbances for this long.
+"""
+
+import os
+import time
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+
+import pytest
+
+from chaos import clients, invariants, steps
+from operations.patroni.early_failover import LIBRARY, UNIT
+from pgha.early_failover import fence
+from tests.e2e import deadlines
+from tests.e2e import testbed as bed
+from tests.testbed import control
+
+MINUTES = float(os.environ.get("PGHA_MINUTES", 0))
+# Whether the rules of the fence are in the kernel: the primary's port refuses a connection.
+IS_BLOCKED = "timeout 2 bash -c ': </dev/tcp/{}/5432' 2>&1 | grep -q refused && echo yes"
+
+
+def status(node: str) -> str:
+    return bed.on(node, f"systemctl show --value --property StatusText {UNIT}", check=False)
+
+
+def wait_status(nodes: list[str], start: str) -> None:
+    bed.wait_until(start, lambda: all(status(n).startswith(start) for n in nodes), deadlines.REJOIN)
+
+
+def logged(since: float, start: str) -> list[str]:
+    """Return the lines of all services that start with a text."""
+    journal = f"journalctl -q -o cat -u {UNIT} --since @{since:.3f}"
+    lines = (line for node in bed.NODES for line in bed.on(node, journal).splitlines())
+    return [line for line in lines if line.startswith(start)]
+
+
+def is_blocked(node: str, primary: str) -> bool:
+    return bool(bed.on(node, IS_BLOCKED.format(bed.HOSTS[primary].address), check=False))
+
+
+@pytest.fixture
+def watched(cluster: None) -> tuple[str, list[str]]:
+    """The primary, and the replicas that watch it."""
+    primary = bed.primary()
+    steps.wait_for_early_failover(bed.TARGET, [primary])
+    return primary, [node for node in bed.NODES if node != primary]
+
+
+@contextmanager
+def partition(isolate: steps.Step, primary: str) -> Iterator[None]:
+    isolate(bed.TARGET, [primary])
+    try:
+        yield
+    finally:
+        steps.RECONNECT(bed.TARGET, [primary])
+
+
+@pytest.mark.el
+@pytest.mark.smoke
+def test_replicas_release_the_lock_of_a_lost_primary(watched) -> None:
+    (primary, replicas), began = watched, time.time()
+    with partition(steps.isolate(), primary):
+        bed.wait_until("a release", lambda: logged(began, "released"), deadlines.REJOIN)
+        wait_status(replicas, "off:")
+        assert not [node for node in replicas if is_blocked(node, primary)]
+    assert len(logged(began, f"fenced: {primary}")) == len(replicas)
+    bed.wait_until("another primary", lambda: bed.primary() in replicas, deadlines.REJOIN)
+
+
+@pytest.mark.long
+def test_a_fence_survives_a_reboot_and_ends_when_the_primary_is_back(watched) -> None:
+    (primary, (replica, *_)), began = watched, time.time()
+    with partition(steps.isolate_from_one_replica, primary):
+        wait_status([replica], "fenced:")
+        assert is_blocked(replica, primary)
+        bed.on(replica, f"systemctl disable --now {UNIT}")
+        bed.docker("restart", "--time", "0", bed.container(replica))
+    failures = "systemctl show --value --property NRestarts patroni"
+    bed.wait_until("Patroni to fail", lambda: bed.on(replica, failures, check=False) > "1")
+    assert not bed.on(replica, "pgrep -x postgres", check=False)
+    bed.on(replica, f"systemctl enable --now {UNIT}")
+    wait_status([replica], "on:")
+    assert bed.on(replica, f"test -e {fence.FILE} || echo gone") == "gone"
+    assert (bed.primary(), logged(began, "released")) == (primary, [])
+
+
+@pytest.mark.long
+def test_the_setting_removes_the_service_and_brings_it_back(cluster: None) -> None:
+    off = ("--data", "phases=patroni", "--data", "cluster_early_failover=False")
+    assert "Configure early failover" in str(bed.deploy(*off).changes)
+    for node in bed.NODES:
+        assert not bed.on(node, f"ls -d {LIBRARY}; pgrep -f '[m] early_failover'", check=False)
+    bed.deploy("--data", "phases=patroni")
+    steps.wait_for_early_failover(bed.TARGET, [bed.primary()])
+
+
+def lose_packets(primary: str) -> None:
+    """Drop all packets for two seconds, which the kernel counts."""
+    rules = f"""
+    table {steps.TABLE} {{
+        set all {{ type ipv4_addr; timeout 2s; elements = {{ {bed.HOSTS[primary].address} }}; }}
+        chain input {{ type filter hook input priority -300; iifname != lo ip daddr @all drop; }}
+        chain output {{ type filter hook output priority -300; oifname != lo ip saddr @all drop; }}
+    }}"""
+    bed.on(primary, steps.nft(rules))
+    bed.on("haproxy", f": </dev/tcp/{bed.HOSTS[primary].address}/5432")  # waits for the network
+    steps.RECONNECT(bed.TARGET, [primary])
+
+
+def slow_disk(primary: str) -> None:
+    """Stop what a disk that hangs would stop, while it also writes as fast as it can."""
+    write = "timeout 8 dd if=/dev/zero of=/data/slow bs=1M count=500 oflag=dsync; rm /data/slow"
+    bed.on(primary, f"pkill -STOP -x postgres; sleep 4; pkill -CONT -x postgres; {write}")
+
+
+def overload(primary: str) -> None:
+    bed.on(primary, "for _ in $(seq 16); do timeout 8 sh -c 'while :; do :; done' & done; wait")
+
+
+def restart(primary: str) -> None:
+    bed.on(primary, f"cd / && runuser -u postgres -- patronictl restart pgha {primary} --force")
+
+
+def switch_over(primary: str) -> None:
+    steps.switch_over(bed.TARGET, [next(node for node in bed.NODES if node != primary)])
+
+
+def rolling_deploy(_: str) -> None:
+    for parameters in ('{"max_files_per_process": 1001}', "{}"):
+        bed.deploy("--data", "phases=patroni", "--data", f"postgresql_parameters={parameters}")
+
+
+@pytest.mark.long
+def test_disturbances_cause_no_fence(cluster: None, tmp_path) -> None:
+    began, counts = time.time(), Counter[str]()
+    harmless = [lose_packets, slow_disk, lose_packets, overload, lose_packets, restart]
+    plan = replace(control.load_plan(bed.NAME), nodes={}, read=None)
+    with clients.load(plan, tmp_path / "observations.jsonl") as result:
+        while not counts or time.time() < began + 60 * MINUTES:
+            for disturb in (*harmless, switch_over, rolling_deploy):
+                primary = bed.wait_until("a primary", bed.primary)
+                steps.wait_for_early_failover(bed.TARGET, [primary])
+                disturb(primary)
+                bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
+                assert disturb not in harmless or bed.primary() == primary, disturb.__name__
+                counts[disturb.__name__] += 1
+    print(f"{(time.time() - began) / 60:.0f} minutes: {dict(counts)}")
+    assert logged(began, "fenced") == []
+    assert invariants.lost_writes(result.writes, result.stored) == []
