@@ -103,9 +103,9 @@ def lose_packets(primary: str) -> None:
     """Drop all packets for two seconds, which the kernel counts."""
     rules = f"""
     table {steps.TABLE} {{
-        set all {{ type ipv4_addr; timeout 2s; elements = {{ {bed.HOSTS[primary].address} }}; }}
-        chain input {{ type filter hook input priority -300; iifname != lo ip daddr @all drop; }}
-        chain output {{ type filter hook output priority -300; oifname != lo ip saddr @all drop; }}
+        set own {{ type ipv4_addr; timeout 2s; elements = {{ {bed.HOSTS[primary].address} }}; }}
+        chain input {{ type filter hook input priority -300; iifname != lo ip daddr @own drop; }}
+        chain output {{ type filter hook output priority -300; oifname != lo ip saddr @own drop; }}
     }}"""
     bed.on(primary, steps.nft(rules))
     bed.on("haproxy", f": </dev/tcp/{bed.HOSTS[primary].address}/5432")  # waits for the network
