@@ -34,7 +34,7 @@ def over_tls(deployed: bed.Run) -> Iterator[None]:
 def test_archiving_and_backups_work_over_tls(cluster: None, over_tls: None) -> None:
     archive_wal()
     before = [backup["label"] for backup in info()["backup"]]
-    bed.on("pgbackrest", f"{PGBACKREST} --type=incr backup")
+    bed.on("pgbackrest", "systemctl start pgbackrest-backup@incr")
     assert len(info()["backup"]) == len(before) + 1
     assert "status: ok" in bed.on("node2", f"{PGBACKREST} info")
 
