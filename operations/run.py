@@ -4,7 +4,6 @@ A description that cannot work is refused before any host is touched.
 """
 
 import difflib
-import runpy
 import sys
 from collections.abc import Iterable, Sequence
 from fnmatch import fnmatch
@@ -18,17 +17,16 @@ from pyinfra.api import Inventory
 from pyinfra.context import ctx_state
 
 from operations import operation
-from operations.util import connection
+from operations.util import connection, inventories
 from operations.util.errors import report_errors
 from operations.util.screen import Screen, current, in_own_terms, terminal
 from pgha import user_files
 from pgha.cluster import GROUPS, Cluster
 from pgha.errors import ClusterError
 from pgha.hosts import Host
-from pgha.names import InventoryHost, check_data_names
+from pgha.names import check_data_names
 from pgha.settings.options import Options
-from pgha.settings.parameters import normalized
-from pgha.validation import build_cluster, read_options
+from pgha.validation import read_options
 
 PROJECT = Path(__file__).resolve().parents[1]
 DEPLOY = str(PROJECT / "deploy.py")
@@ -126,38 +124,13 @@ def print_reports() -> None:
 def cluster() -> Cluster:
     """Return the cluster that inventory and settings describe; it is the same for every host."""
     require_hosts()
-    hosts = (
-        InventoryHost(member.name, frozenset(member.groups), _settings(member.data.dict()))
-        for member in inventory
-    )
-    return build_cluster(hosts, _default_settings())
+    return inventories.cluster_of(inventory)
 
 
 def inventory_directory() -> Path:
     """Return the directory of the inventory file; the secrets file lies there by default."""
     path = Path(str(command_line.get("inventory", "")))
     return path.parent if path.suffix == ".py" else Path()
-
-
-def _settings(data: dict[str, Any]) -> dict[str, Any]:
-    """Return a host's settings with the default postgresql_parameters below its own.
-
-    pyinfra lets the dictionary in a cluster's group_data/all.py replace the default one. Merging
-    them by key lets that file name only what differs; None removes a parameter.
-    """
-    name = "postgresql_parameters"
-    data = {**_default_settings(), **data}  # pyinfra reads them only in this project's folder
-    own = data[name]
-    if isinstance(own, dict):
-        merged = normalized({**_default_settings()[name], **own})
-        data = {**data, name: {key: value for key, value in merged.items() if value is not None}}
-    return data
-
-
-@cache
-def _default_settings() -> dict[str, Any]:
-    defaults = runpy.run_path(str(PROJECT / "group_data" / "all.py"))
-    return {name: value for name, value in defaults.items() if not name.startswith("_")}
 
 
 @report_errors()

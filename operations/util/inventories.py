@@ -1,0 +1,45 @@
+"""The cluster that an inventory of pyinfra describes, with this project's default settings."""
+
+import runpy
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from pyinfra.api import Inventory
+
+from pgha.cluster import Cluster
+from pgha.names import InventoryHost
+from pgha.settings.parameters import normalized
+from pgha.validation import build_cluster
+
+DEFAULTS = Path(__file__).resolve().parents[2] / "group_data" / "all.py"
+
+
+def cluster_of(inventory: Inventory) -> Cluster:
+    """Return the cluster of an inventory; raises ClusterError for a mistake in it."""
+    hosts = (
+        InventoryHost(member.name, frozenset(member.groups), _settings(member.data.dict()))
+        for member in inventory
+    )
+    return build_cluster(hosts, _default_settings())
+
+
+def _settings(data: dict[str, Any]) -> dict[str, Any]:
+    """Return a host's settings with the default postgresql_parameters below its own.
+
+    pyinfra lets the dictionary in a cluster's group_data/all.py replace the default one. Merging
+    them by key lets that file name only what differs; None removes a parameter.
+    """
+    name = "postgresql_parameters"
+    data = {**_default_settings(), **data}  # pyinfra reads them only in this project's folder
+    own = data[name]
+    if isinstance(own, dict):
+        merged = normalized({**_default_settings()[name], **own})
+        data = {**data, name: {key: value for key, value in merged.items() if value is not None}}
+    return data
+
+
+@cache
+def _default_settings() -> dict[str, Any]:
+    defaults = runpy.run_path(str(DEFAULTS))
+    return {name: value for name, value in defaults.items() if not name.startswith("_")}
