@@ -7,6 +7,7 @@ from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
 from facts.patroni import PatroniStatus
+from facts.pgbackrest import PgbackrestInfo
 from facts.restorable import RestorableBackups
 from facts.restore import RecoveryLog
 from operations import Commands, operation, run
@@ -58,8 +59,11 @@ def upgrade_stanza(node: Node, plan: RestorePlan) -> Commands:
     if not plan.replaces_database:
         host.noop("it is the same database")
         return
+    info = read(PgbackrestInfo, fresh=True, stanza=node.cluster.stanza)
+    # Repository 1 is new if it was lost with the database.
+    command = "stanza-create" if info and not info["stanza"] else "stanza-upgrade"
     # The primary's archive-push fails until this is done, and holds the stanza's lock meanwhile.
-    yield retry(pgbackrest.pgbackrest_command(node.cluster, "stanza-upgrade"), tries=60)
+    yield retry(pgbackrest.pgbackrest_command(node.cluster, command), tries=60)
 
 
 @operation("Take a full backup")
