@@ -5,7 +5,7 @@ PYTHON ?= python3
 BIN := .venv/bin
 
 .PHONY: help setup cluster demo docs test lint unit e2e test-long test-backup test-alerts test-faults \
-    test-upgrades test-lifecycle test-import test-adopt el-smoke debian-smoke pg19-smoke \
+    test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
     bench bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
 
@@ -41,9 +41,9 @@ lint: .venv/ready docs  ## check style, types, words and links
 docs: .venv/ready  ## write the documentation as a site to site/, and check its links
 	$(BIN)/zensical build --strict --clean
 
-# These tests run alone: they import pyinfra's test helpers, which replace Python's threads, and
+# These tests run alone: they import parts of pyinfra that replace Python's threads, and
 # pytest-xdist does not work without them.
-FACT_TESTS := tests/test_facts.py tests/test_preflight_facts.py
+FACT_TESTS := tests/test_facts.py tests/test_preflight_facts.py tests/test_site_folders.py
 
 unit: .venv/ready $(BIN)/promtool  ## run the tests that need no hosts
 	$(BIN)/pytest -q $(FACT_TESTS)
@@ -64,6 +64,7 @@ BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,backup backup_access backup_tls
 MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
 ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
+SITE_TESTS := tests/e2e/test_sites.py
 
 e2e: export PGHA_TESTBED = pgha-test
 e2e: .venv/ready  ## run the tests that need real services in containers
@@ -71,7 +72,7 @@ e2e: .venv/ready  ## run the tests that need real services in containers
 
 test-long: export PGHA_TESTBED = pgha-test
 test-long: .venv/ready  ## run the slower tests: changed settings, CA rotation, databases, drivers
-	$(call on_containers,-m "e2e and long" $(filter-out $(BACKUP_TESTS) $(ALERT_TESTS) $(LIFECYCLE_TESTS) $(MOVE_TESTS),\
+	$(call on_containers,-m "e2e and long" $(filter-out $(BACKUP_TESTS) $(ALERT_TESTS) $(LIFECYCLE_TESTS) $(SITE_TESTS) $(MOVE_TESTS),\
 	    $(wildcard tests/e2e/test_*.py)))
 
 test-backup: export PGHA_TESTBED = pgha-test
@@ -87,6 +88,11 @@ test-lifecycle: export PGHA_NODES = 5
 test-lifecycle: export PGHA_TESTBED = pgha-test
 test-lifecycle: .venv/ready  ## grow a cluster from one host to five, shrink it and destroy it (40 minutes)
 	$(call on_containers,--exitfirst $(LIFECYCLE_TESTS))
+
+test-sites: export PGHA_NODES = 6
+test-sites: export PGHA_TESTBED = pgha-test
+test-sites: .venv/ready  ## add a second site, change between both, and lose one (an hour)
+	$(call on_containers,--exitfirst -rP $(SITE_TESTS))
 
 test-import: export PGHA_TESTBED = pgha-test
 test-import: .venv/ready  ## import a database under load, and take the way back; PGHA_MEGABYTES is its size
@@ -131,7 +137,7 @@ test-el9: export PGHA_BASE = el9
 test-el8 test-el9: .venv/ready
 	$(call on_containers,-m el tests/e2e)
 
-test-all: test test-long test-backup test-alerts test-faults test-upgrades test-lifecycle test-import test-adopt test-el bench bench-failover bench-backup  ## run all of it (half a day)
+test-all: test test-long test-backup test-alerts test-faults test-upgrades test-lifecycle test-sites test-import test-adopt test-el bench bench-failover bench-backup  ## run all of it (half a day)
 
 bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
 	$(BIN)/python -m tests.bench.deploy

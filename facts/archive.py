@@ -85,7 +85,7 @@ ERROR = (
 )
 QUERY = """
 SELECT json_build_object(
-    'is_primary', NOT pg_is_in_recovery(),
+    'is_primary', NOT pg_is_in_recovery() OR current_setting('primary_slot_name') = 'pgha_site',
     'bytes', count(*) * pg_size_bytes(current_setting('wal_segment_size')),
     'seconds', coalesce(floor(extract(epoch FROM now() - min(modification))), 0),
     'failing', (SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver
@@ -100,7 +100,7 @@ class ArchiveBacklog(TypedDict):
 
     `bytes` is None if PostgreSQL does not answer. `failing` is a segment whose last attempt failed,
     and `error` is what pgBackRest reported. `limits` lists the places that set
-    archive-push-queue-max.
+    archive-push-queue-max. The leader of a site that follows archives like a primary.
     """
 
     is_primary: bool

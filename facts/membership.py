@@ -8,6 +8,7 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.postgresql import Query
+from pgha.access import OTHER_SITE
 from pgha.membership import Member
 from pgha.tls import DIRECTORY
 
@@ -33,7 +34,7 @@ class ConfiguredHosts(Fact[list[Member]]):
     @override
     def command(self) -> StringCommand:
         patterns = shlex.quote("|".join([PROXY_ADDRESS, PROXY_NAME, SERVER, NOTE]))
-        return StringCommand(f"grep -hosE {patterns} {FILES}; echo end")
+        return StringCommand(f"grep -hsv '{OTHER_SITE}' {FILES} | grep -oE {patterns}; echo end")
 
     @override
     def process(self, output: list[str]) -> list[Member]:

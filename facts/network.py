@@ -82,11 +82,18 @@ class RoutedSessions(Fact[list[Session] | None]):
 
     @override
     def command(
-        self, psql: str, address: str, port: int, role: str, database: str, times: int
+        self,
+        psql: str,
+        address: str,
+        port: int,
+        role: str,
+        database: str,
+        times: int,
+        ca_file: str = CA_FILE,
     ) -> StringCommand:
         return StringCommand(
             "read -r PGPASSWORD; export PGPASSWORD PGCONNECT_TIMEOUT=5 PGSSLMODE=verify-full"
-            f" PGSSLROOTCERT={CA_FILE};",
+            f" PGSSLROOTCERT={ca_file};",
             f"for attempt in $(seq {times}); do echo try; timeout 15",
             QuoteString(psql), "-XAtq -v VERBOSITY=terse -h", QuoteString(address),
             "-p", QuoteString(str(port)), "-U", QuoteString(role), "-d", QuoteString(database),

@@ -108,7 +108,11 @@ class PatroniStatus(_RestApi[list[PatroniMember] | None]):
     @override
     def process(self, output: list[str]) -> list[PatroniMember]:
         answers = {name: answer or {} for name, answer in _answers(output).items()}
-        written = max((_lsn(answer, "location") for answer in answers.values()), default=0)
+        # The leader of a site that follows has no location, but receives WAL first.
+        keys = {"primary": "location", "master": "location", "standby_leader": "received_location"}
+        written = max(
+            (_lsn(each, keys.get(each.get("role", ""), "")) for each in answers.values()), default=0
+        )
         return [_status(name, answer, written) for name, answer in answers.items()]
 
 

@@ -23,6 +23,11 @@ cluster_early_failover = True
 #   relaxed  Use it for slow or distant networks.
 cluster_timing = "fast"
 
+# The cluster in this folder is the second site of this one. See "Add a second site" in
+# docs/sites.md.
+cluster_standby = ""
+cluster_standby_of = ""                     # This is the second site of the cluster in this folder.
+
 # The first deploy creates this file beside the inventory. Keep a copy in a safe place, not in git.
 secrets_file = "secrets.yml"
 # This command prints the secrets, and replaces the file. Example: "sops -d secrets.sops.yml".

@@ -12,7 +12,7 @@ from operations.util.files import File
 from operations.util.reading import read
 from operations.util.wait import Seen, wait_until
 from pgha.cluster import Node
-from pgha.hosts import Host
+from pgha.hosts import Host, unique
 from pgha.metrics import PORTS
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, ServiceIdentity
@@ -67,7 +67,8 @@ def configure(node: Node) -> Commands:
     if has_selinux:  # it does not let systemd create the mount point
         desired.insert(0, File(LOG, "The system's log is mounted here.\n", "haproxy", "haproxy"))
     # A reload starts new workers, which also read the CA file again.
-    yield from services.apply(UNIT, desired, [DROP_IN], reload_for=[LOST_PRIMARY, CONFIG, CA_FILE])
+    trusted = unique((CA_FILE, node.cluster.server_ca_file))
+    yield from services.apply(UNIT, desired, [DROP_IN], reload_for=[LOST_PRIMARY, CONFIG, *trusted])
 
 
 @operation("Wait for HAProxy's health checks")
@@ -122,6 +123,7 @@ def connect(node: Node, secrets: Secrets, address: str, port: int, times: int = 
         role=node.cluster.app.role,
         database=node.cluster.app.database,
         times=times,
+        ca_file=node.cluster.server_ca_file,
         _stdin=StringIO(f"{password}\n"),  # a StringIO hides its content from logs
     )
     failed = [session for session in sessions or [] if not session["address"]]

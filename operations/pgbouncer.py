@@ -17,7 +17,7 @@ from operations.util.screen import say
 from pgha import pools
 from pgha.cluster import Node
 from pgha.settings.databases import READS
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.tls import ServiceIdentity
 from pgha.versions import Feature
 
 UNIT, USER = "pgbouncer.service", "pgbouncer"
@@ -84,7 +84,7 @@ def configure(node: Node) -> Commands:
     values = {
         "cluster": node.cluster,
         "address": node.host.address,
-        "ca_file": CA_FILE,
+        "ca_file": node.cluster.server_ca_file,
         "identity": ServiceIdentity(USER, node.name),
         "socket_dir": SOCKET_DIR,
         "psql": node.platform.psql,

@@ -17,7 +17,7 @@ from pyinfra.api import Inventory
 from pyinfra.context import ctx_state
 
 from operations import operation
-from operations.util import connection, inventories
+from operations.util import connection, inventories, other_site
 from operations.util.errors import report_errors
 from operations.util.screen import Screen, current, in_own_terms, terminal
 from pgha import user_files
@@ -124,7 +124,10 @@ def print_reports() -> None:
 def cluster() -> Cluster:
     """Return the cluster that inventory and settings describe; it is the same for every host."""
     require_hosts()
-    return inventories.cluster_of(inventory)
+    own = inventories.cluster_of(inventory)
+    # The folder of a lost site may be lost, too.
+    is_alone = "day2/site_promote.py" in scripts()
+    return own if is_alone else other_site.linked(own, inventory_directory())
 
 
 def inventory_directory() -> Path:

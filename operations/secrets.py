@@ -8,10 +8,11 @@ from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 
 from operations import Commands, operation, record, run
+from operations.util import other_site
 from operations.util.errors import report_errors
 from operations.util.run_state import once
 from operations.util.screen import say
-from pgha import ca_rotation, secret_store
+from pgha import ca_rotation, secret_store, sites
 from pgha import secrets as secret_values
 from pgha.cluster import Node
 from pgha.errors import ClusterError
@@ -52,7 +53,8 @@ def secrets_are_new() -> bool:
 def load_secrets() -> Secrets:
     """Return the cluster's secrets; without a secrets file, return new ones."""
     if secrets_are_new():
-        return secret_values.generate(_new_ca(), run.cluster().password_roles)
+        new = secret_values.generate(_new_ca(), run.cluster().password_roles)
+        return _with_shared_passwords(new)
     return secret_store.read(secrets_source())
 
 
@@ -68,11 +70,22 @@ def secrets_to_deploy() -> list[Secrets]:
     is_file = not secrets_source().command
     passwords = options.rotate if is_file else None
     roles = run.cluster().password_roles if run.includes_phase("patroni") else ()
-    steps = secret_values.to_deploy(current, roles, passwords, options.ca, _new_ca)
+    shared = _with_shared_passwords(current) if roles else current
+    steps = secret_values.to_deploy(shared, roles, passwords, options.ca, _new_ca)
     if is_file:
         return steps
     _refuse_changes(current, steps[0])
     return [current]
+
+
+def _other_site() -> other_site.Folder | None:
+    cluster = run.cluster()
+    return other_site.folder(cluster, run.inventory_directory()) if cluster.other else None
+
+
+def _with_shared_passwords(own: Secrets) -> Secrets:
+    other = _other_site()
+    return sites.with_shared_passwords(run.cluster(), own, other.secrets) if other else own
 
 
 def _refuse_changes(current: Secrets, wanted: Secrets) -> None:
@@ -87,6 +100,11 @@ def _refuse_changes(current: Secrets, wanted: Secrets) -> None:
             f"{secrets_source().name} has no password for the roles {missing}",
             f"Add them under `{secret_values.ROLES}:` where `secrets_command` reads them, and raise"
             f" `{secret_values.GENERATION}:` by one.",
+        )
+    if names := ", ".join(secret_values.replaced_passwords(current, wanted)):
+        raise ClusterError(
+            f"{secrets_source().name} has other passwords than the first site: {names}",
+            f"Copy them from there, and raise `{secret_values.GENERATION}:` by one.",
         )
     if wanted.ca != current.ca:
         raise ClusterError(
@@ -119,6 +137,8 @@ def save_secrets(node: Node, secrets: Secrets) -> None:
     if not run.first_of(node.cluster.hosts):
         return
     steps = [load_secrets(), *secrets_to_deploy()]
+    if (other := _other_site()) and other.is_new and secrets == steps[1]:
+        create_file_of_second_site(other=other)
     if secrets_are_new():
         create_file()
     elif (index := steps.index(secrets)) > 0:
@@ -131,6 +151,14 @@ def create_file() -> Commands:
     path = secrets_source().path
     yield FunctionCommand(secret_store.create, (load_secrets(), path), {})
     say(f"the secrets are in {path}: keep a copy in a safe place")
+
+
+@operation("Write the secrets file of the second site")
+def create_file_of_second_site(other: other_site.Folder) -> Commands:
+    """Write the secrets that the second site will use, since this one has to trust its CA."""
+    new = sites.with_shared_passwords(other.cluster, other.secrets, secrets_to_deploy()[0])
+    yield FunctionCommand(secret_store.create, (new, other.source.path), {})
+    say(f"the secrets of the second site are in {other.source.path}: keep a copy in a safe place")
 
 
 @operation("Write new secrets to the secrets file")

@@ -9,15 +9,15 @@ from pyinfra import host, inventory, state
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
 from operations import operation, record, run
+from operations.patroni.site_roles import read_sites
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
 from operations.util.reading import read
 from operations.util.screen import operation_name
-from pgha import ca_rotation
+from pgha import ca_rotation, site_report
 from pgha.cluster import Cluster, Node
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
 from pgha.settings.databases import READS
-from pgha.tls import CA_FILE
 from pgha.wal import format_size
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
@@ -58,6 +58,7 @@ def _lines(cluster: Cluster) -> list[str]:
         f"Cluster {cluster.general.name}",
         "",
         *_members(cluster),
+        *_sites(cluster),
         "",
         "Connect to",
         *_endpoints(cluster),
@@ -147,6 +148,17 @@ def _members(cluster: Cluster) -> list[str]:
     return lines
 
 
+def _sites(cluster: Cluster) -> list[str]:
+    """Return the role of each site, and the lag between them."""
+    found = read_sites(cluster) if cluster.general.other_folder else None
+    if found is None:
+        return []
+    rows = [*zip(site_report.names(cluster), map(site_report.role, found[:2]), strict=True)]
+    if found.own.follows or found.other.follows:
+        rows.append(("lag", site_report.lag_text(found.lag)))
+    return ["", "Sites", *_table(rows)]
+
+
 def _table(rows: Sequence[Sequence[str]]) -> list[str]:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
@@ -170,7 +182,7 @@ def _endpoints(cluster: Cluster) -> list[str]:
     return [
         *_table(rows),
         f"  password     the entry {cluster.app.role} in {secrets_source().name}",
-        f"  sslrootcert  copy {CA_FILE} from any host",
+        f"  sslrootcert  copy {cluster.server_ca_file} from any host",
         *(f"  live page    {_live_page(cluster, host_)}" for host_ in cluster.group("monitoring")),
     ]
 

@@ -15,6 +15,7 @@ from pyinfra import host, state
 from pyinfra.api import StringCommand
 
 from facts.files import FilesAndUnits
+from facts.patroni import PatroniConfig
 from facts.postgresql import MissingLibraries
 from operations import Commands, haproxy, operation, postgresql, run
 from operations.patroni import failover_slots
@@ -29,6 +30,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError, NotReady
 from pgha.safety import PatroniMember, leader, plan_switchover, switchover_candidate
 from pgha.secrets import Secrets
+from pgha.site_guard.protocol import Site
 from pgha.tls import CA_FILE, ServiceIdentity
 
 # Patroni makes a replica that has just returned a synchronous standby some loops later. Copies of
@@ -70,7 +72,7 @@ def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
         prepare(node=node, candidate=candidate)
     run.barrier("pause the pools")
     if node.is_haproxy:
-        pause_pools()
+        pause_pools(node=node)
     run.barrier("switch over")
     if node.is_postgres:
         switch_over(node=node, secrets=secrets, candidate=candidate)
@@ -111,8 +113,11 @@ def prepare(node: Node, candidate: str | None) -> Commands:
 
 
 @operation("Pause pooled sessions")
-def pause_pools() -> Commands:
+def pause_pools(node: Node) -> Commands:
     """Pause this host's pooled sessions as soon as their transactions have ended."""
+    if _follows(node.cluster):
+        host.noop("the primary is at the other site, and stays there")
+        return
     # A failure is no reason to stop: `switch_over` finds out, and then does nothing.
     yield StringCommand(f"systemctl start {PAUSE_UNIT} || true")
 
@@ -127,7 +132,7 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
     if not _is_first(cluster):
         host.noop("done by another host")
         return
-    if unpaused := unpaused_proxies(cluster):
+    if not _follows(cluster) and (unpaused := unpaused_proxies(cluster)):
         host.noop(f"not switching over: the pools on {', '.join(unpaused)} are not paused")
         return
     try:
@@ -208,6 +213,12 @@ def _require_libraries(node: Node, candidate: str | None) -> None:
             "Install the same packages of extensions on every member: list them in"
             " postgresql_packages, and deploy.",
         )
+
+
+def _follows(cluster: Cluster) -> bool:
+    urls = cluster.rest_urls.values() if cluster.other else ()
+    configs = (read(PatroniConfig, url=url) for url in urls)
+    return any(Site(config).follows for config in configs if config)
 
 
 def _is_first(cluster: Cluster) -> bool:

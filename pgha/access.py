@@ -4,10 +4,13 @@ from collections.abc import Iterator, Sequence
 from ipaddress import IPv4Network
 
 from pgha.cluster import Cluster
-from pgha.hosts import cidrs
+from pgha.hosts import Host, cidrs
 from pgha.settings.access import ALL, AccessRule
+from pgha.tls import ServiceIdentity
 
 IDENT_MAP, LOCAL_MAP = "pgha", "pgha-local"
+# Ends the lines from which a deploy must not conclude that a host belongs to this cluster.
+OTHER_SITE = " # other site"
 SYSTEM_ROLES = "postgres,replicator,rewind_user,pgbouncer,monitoring"
 
 
@@ -26,7 +29,7 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
         # since a restored database still has its old passwords.
         f"local replication replicator peer map={LOCAL_MAP}",
     ]
-    for network in cidrs(cluster.postgres_members):
+    for network in cidrs(cluster.of_both_sites("postgres")):
         lines += [
             f"hostssl replication replicator {network} scram-sha-256",
             f"hostssl postgres rewind_user {network} scram-sha-256",
@@ -38,10 +41,11 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
         f"hostssl {name} {database.owner} {cluster.repository.address}/32 scram-sha-256"
         for name, database in cluster.databases.items()
     ]
-    for network in cidrs(cluster.haproxy_hosts):
+    for proxy in cluster.of_both_sites("haproxy"):
+        (network,), note = cidrs([proxy]), _note(cluster, proxy)
         lines += [
             # PgBouncer's auth_query logs in with a certificate and has no password.
-            f"hostssl postgres pgbouncer {network} cert clientname=DN map={IDENT_MAP}",
+            f"hostssl postgres pgbouncer {network} cert clientname=DN map={IDENT_MAP}{note}",
             # The health checks log in, whatever the rules say.
             f"hostssl {cluster.app.database} {cluster.app.role} {network} scram-sha-256",
         ]
@@ -49,6 +53,10 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
     for direct in cluster.direct_client_networks:
         lines += _clients(cluster, direct, [r for r in rules if IPv4Network(direct) in r.networks])
     return tuple(lines)
+
+
+def _note(cluster: Cluster, host: Host) -> str:
+    return "" if host in cluster.hosts else OTHER_SITE
 
 
 def _clients(cluster: Cluster, network: str, rules: Sequence[AccessRule]) -> Iterator[str]:
@@ -81,12 +89,10 @@ def _line(cluster: Cluster, network: str, rule: AccessRule) -> str:
 
 def pg_ident(cluster: Cluster) -> tuple[str, ...]:
     """Return the lines of pg_ident.conf, for the roles that log in without a password."""
-    names = [
-        identity.name
-        for proxy in cluster.haproxy_hosts
-        for identity in cluster.identities(proxy)
-        if identity.service == "pgbouncer"
-    ]
-    pgbouncer = (f'{IDENT_MAP} "OU={name}" pgbouncer' for name in names)
+    pgbouncer = (
+        f'{IDENT_MAP} "OU={ServiceIdentity("pgbouncer", proxy.name).name}" pgbouncer'
+        + _note(cluster, proxy)
+        for proxy in cluster.of_both_sites("haproxy")
+    )
     exporter = [f"{LOCAL_MAP} prometheus monitoring"] if cluster.monitors else []
     return (f"{LOCAL_MAP} postgres replicator", *exporter, *pgbouncer)

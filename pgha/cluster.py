@@ -41,11 +41,12 @@ class Cluster(Layout):
             identities.append(ServiceIdentity("etcd", host.name, dns, addresses))
         if host.is_postgres:
             # HAProxy passes TLS through, so its clients verify PostgreSQL's certificate.
-            proxies = tuple(proxy.name for proxy in self.haproxy_hosts)
-            names = unique(dns, proxies, self.tls.client_names)
-            reached_at = unique(addresses, self.client_addresses)
+            sites = (self, self.other) if self.other else (self,)
+            proxies = tuple(proxy.name for proxy in self.of_both_sites("haproxy"))
+            names = unique(dns, proxies, *(site.tls.client_names for site in sites))
+            reached_at = unique(addresses, *(site.client_addresses for site in sites))
             identities.append(ServiceIdentity("postgres", host.name, names, reached_at))
-        if self.pgbackrest.transport == "tls" and host.has_backup_peers:
+        if self._backup_ports(host):
             identities.append(ServiceIdentity("pgbackrest", host.name, dns, addresses))
         if host.is_haproxy:
             virtual_ip = (self.haproxy.virtual_ip,) if self.haproxy.virtual_ip else ()
@@ -63,18 +64,23 @@ class Cluster(Layout):
         return {
             "etcd": {},
             "postgres": {self.postgresql.port: "postgres", self.patroni.rest_port: ""},
-            "pgbackrest": {self.pgbackrest.tls_port: ""},
+            "pgbackrest": dict.fromkeys(self._backup_ports(self.host(identity.host)), ""),
             "pgbouncer": {self.pgbouncer.port: "postgres"},
             # The other exporters read it for each connection.
             "prometheus": {PORTS["haproxy"]: ""} if self.host(identity.host).is_haproxy else {},
         }[identity.service]
+
+    def _backup_ports(self, host: Host) -> list[int]:
+        """Return the ports of pgBackRest's servers: for this cluster, and for the other site."""
+        has_own = self.pgbackrest.transport == "tls" and host.has_backup_peers
+        has_shared = bool(self.site_backup_peers(host))
+        return [self.pgbackrest.tls_port] * has_own + [self.site_backup_port] * has_shared
 
     # --- connections --------------------------------------------------------------------------
 
     def firewall_rules(self, host: Host) -> tuple[FirewallRule, ...]:
         """Return the ports of `host` that other hosts connect to, except for SSH."""
         members, etcd = cidrs(self.postgres_members), cidrs(self.etcd_members)
-        proxies, repository = cidrs(self.haproxy_hosts), cidrs([self.repository])
         monitors = self.monitors
         rules = []
         if host.is_etcd:
@@ -85,16 +91,12 @@ class Cluster(Layout):
                 FirewallRule(self.etcd.peer_port, "etcd peers", etcd),
             ]
         if host.is_postgres:
-            clients = unique(members, proxies, repository, self.direct_client_networks)
-            rules += [
-                FirewallRule(
-                    self.patroni.rest_port, "Patroni REST", unique(members, proxies, monitors)
-                ),
-                FirewallRule(self.postgresql.port, "PostgreSQL", clients),
-            ]
+            rules += self._member_rules()
         if self.pgbackrest.transport == "tls" and host.has_backup_peers:
             peers = cidrs(self.backup_peers(host))
             rules.append(FirewallRule(self.pgbackrest.tls_port, "pgBackRest", peers))
+        if peers := cidrs(self.site_backup_peers(host)):
+            rules.append(FirewallRule(self.site_backup_port, "backups for the other site", peers))
         if host.is_haproxy:
             clients = tuple(str(network) for network in self.general.client_networks)
             rules += [
@@ -110,6 +112,17 @@ class Cluster(Layout):
             viewers = tuple(map(str, self.monitoring.page_networks))
             rules.append(FirewallRule(PROMETHEUS_PORT, "the live page", viewers))
         return tuple(rules)
+
+    def _member_rules(self) -> list[FirewallRule]:
+        users = cidrs((*self.of_both_sites("postgres"), *self.of_both_sites("haproxy")))
+        repository = cidrs([self.repository])
+        # With two sites, the repository host needs to know which one has the primary.
+        readers = unique(users, self.monitors, repository if self.other else ())
+        clients = unique(users, repository, self.direct_client_networks)
+        return [
+            FirewallRule(self.patroni.rest_port, "Patroni REST", readers),
+            FirewallRule(self.postgresql.port, "PostgreSQL", clients),
+        ]
 
 
 @dataclass(frozen=True)

@@ -8,6 +8,7 @@ from pgha.metrics import PORTS
 from pgha.settings import Settings
 from pgha.settings.databases import Database
 from pgha.sizing import Hardware
+from pgha.tls import CA_FILE, SITES_FILE
 
 
 class App(NamedTuple):
@@ -23,11 +24,14 @@ class Layout(Settings):
 
     + hardware: of the smallest database host; None until preflight has read it
     + has_pgbouncer_exporter: in the hosts' release, which preflight reads
+    + other, other_ca: the other site and the certificates of its CA, if there is one
     """
 
     hosts: tuple[Host, ...]
     hardware: Hardware | None = None
     has_pgbouncer_exporter: bool = True
+    other: "Layout | None" = None
+    other_ca: str = ""
 
     def host(self, name: str) -> Host:
         return next(host for host in self.hosts if host.name == name)
@@ -60,6 +64,30 @@ class Layout(Settings):
     @property
     def stanza(self) -> str:
         return self.general.name
+
+    # --- the other site -----------------------------------------------------------------------
+
+    def of_both_sites(self, group: str) -> tuple[Host, ...]:
+        """Return the hosts of a group here, then those of the other site."""
+        return (*self.group(group), *(self.other.group(group) if self.other else ()))
+
+    def site_backup_peers(self, host: Host) -> tuple[Host, ...]:
+        """Return the hosts of the other site whose pgBackRest connects to `host`."""
+        return tuple(
+            peer
+            for peer in (self.other.hosts if self.other else ())
+            if (peer.is_postgres and host.is_repository)
+            or (peer.is_repository and host.is_postgres)
+        )
+
+    @property
+    def site_backup_port(self) -> int:
+        return self.pgbackrest.tls_port + 1
+
+    @property
+    def server_ca_file(self) -> str:
+        """Return the file with the CAs of all servers that can be the primary."""
+        return SITES_FILE if self.general.other_folder else CA_FILE
 
     # --- roles and databases ------------------------------------------------------------------
 

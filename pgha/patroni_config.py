@@ -8,10 +8,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from pgha import extensions, sizing
+from pgha import extensions, sites, sizing
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, Cluster
 from pgha.settings.parameters import needed_senders
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.site_guard.protocol import KEY, STANDBY
+from pgha.tls import ServiceIdentity
 
 # With quorum commit, the quorum already decides which replica has every acknowledged commit. A
 # limit in bytes would only prevent a failover after a bulk load. 2**62 bytes is no limit.
@@ -58,6 +59,7 @@ def dynamic_configuration(cluster: Cluster) -> dict[str, Any]:
         "member_slots_ttl": "30min",
         # Otherwise, each start of Patroni drops the slots of subscribers that are not connected.
         **({"ignore_slots": [{"type": "logical"}]} if cluster.has_logical_replication else {}),
+        **sites.dynamic_configuration(cluster),
         "postgresql": {
             "use_pg_rewind": True,
             "use_slots": True,
@@ -65,6 +67,13 @@ def dynamic_configuration(cluster: Cluster) -> dict[str, Any]:
             "parameters": parameters(cluster),
         },
     }
+
+
+def bootstrap_configuration(cluster: Cluster) -> dict[str, Any]:
+    """Return the dynamic configuration of a new cluster. A second site begins as the follower."""
+    dynamic = dynamic_configuration(cluster)
+    role = {STANDBY: dynamic[KEY]["source"]} if cluster.general.standby_of else {}
+    return {**dynamic, APPLIED: dynamic, **role}
 
 
 def parameters(cluster: Cluster) -> dict[str, Any]:
@@ -82,10 +91,11 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         "password_encryption": "scram-sha-256",
         "ssl": "on",
         "ssl_min_protocol_version": "TLSv1.2",
-        "ssl_ca_file": CA_FILE,
+        "ssl_ca_file": cluster.server_ca_file,
         "ssl_cert_file": identity.certificate,
         "ssl_key_file": identity.key,
-        "archive_mode": "on",
+        # A site that follows has no primary, and archives WAL for its own backups.
+        "archive_mode": "always" if cluster.other else "on",
         # Without archive-push-queue-max, WAL stays here while the repository is unreachable.
         "archive_command": f'{ARCHIVE_PUSH} "%p"',
         # A slot retains no more WAL than this. A replica that needs more reads it from the archive.

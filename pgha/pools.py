@@ -24,7 +24,7 @@ def database_limits(cluster: Cluster) -> dict[str, int]:
     PostgreSQL would refuse those above the database's own limit, and PgBouncer would pass the error
     on to clients that could have waited.
     """
-    limit, proxies = connection_limit(cluster), len(cluster.haproxy_hosts)
+    limit, proxies = connection_limit(cluster), len(cluster.of_both_sites("haproxy"))
     return {
         name: limit
         if database.connection_limit is None
@@ -39,7 +39,7 @@ def role_limits(cluster: Cluster, proxy: Host) -> dict[str, int]:
     The shares of all hosts add up to the role's connection_limit, but none is less than one. The
     first hosts have the larger ones, since the virtual IP starts there.
     """
-    proxies, roles = cluster.haproxy_hosts, cluster.postgresql.roles
+    proxies, roles = cluster.of_both_sites("haproxy"), cluster.postgresql.roles
     later = len(proxies) - 1 - proxies.index(proxy)
     limits = {name: roles[name].connection_limit for name in cluster.password_roles if fits(name)}
     return {
@@ -55,7 +55,7 @@ def connection_limit(cluster: Cluster) -> int:
     serves reads if there is no replica. One more share is for databases that no setting names.
     Databases with a low connection_limit leave the rest of their share to the others.
     """
-    proxies = len(cluster.haproxy_hosts)
+    proxies = len(cluster.of_both_sites("haproxy"))
     usable = sizing.max_connections(cluster.postgresql.parameters) * (1 - FREE) / proxies / 2
     shares = len(cluster.databases) + 1
     limits = (each.connection_limit for each in cluster.databases.values())

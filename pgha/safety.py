@@ -145,6 +145,8 @@ class PatroniMember:
 
     @property
     def is_healthy(self) -> bool:
+        if self.role == "standby_leader":  # whether it reaches the other site is another question
+            return self.state in ("running", "streaming", "in archive recovery")
         return self.state == ("running" if self.is_leader else "streaming")
 
 

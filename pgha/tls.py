@@ -19,6 +19,8 @@ from pgha.errors import ClusterError
 
 DIRECTORY = "/etc/pgha"
 CA_FILE = f"{DIRECTORY}/ca.crt"
+# With a second site: the CAs of both, for the connections that can lead to either one.
+SITES_FILE = f"{DIRECTORY}/sites.crt"
 # Queries the REST API of a Patroni member, and verifies the member's certificate. /etc/environment
 # may name a proxy, which is for the internet only.
 PATRONI_CURL = f"curl --silent --fail --noproxy '*' --max-time 5 --cacert {CA_FILE}"

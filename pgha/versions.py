@@ -66,6 +66,7 @@ class Feature(Enum):
         Program.PATRONI, ("4.1.5",),
         "Patroni does not log requests for a switchover, since it would log each health check, too",
     )  # fmt: skip
+    SECOND_SITE = Program.PATRONI, ("4.1",), "a cluster cannot have a second site"
     LSN_FORMAT = (
         Program.PATRONI, ("4.2",),
         "with PostgreSQL 19, a former primary runs `pg_rewind` after some switchovers, although its"

@@ -19,6 +19,7 @@ from pgha.platforms import Platform
 from pgha.tls import PATRONI_CURL
 
 CONNECT_SECONDS = 5
+LEADERS = ("leader", "standby_leader")
 HEALTHY = ("running", "streaming")
 
 
@@ -90,9 +91,9 @@ def database_host(cluster: Cluster) -> str:
 
 
 def primary(cluster: Cluster) -> str:
-    """Return the name of the primary."""
+    """Return the name of the primary, or of the leader at a site that follows."""
     for name, member in members(cluster).items():
-        if member["role"] == "leader":
+        if member["role"] in LEADERS:
             return name
     raise ClusterError("there is no primary", "Look at `pgha check`.")
 
@@ -100,7 +101,7 @@ def primary(cluster: Cluster) -> str:
 def replica(cluster: Cluster) -> str:
     """Return the name of a replica that streams."""
     for name, member in members(cluster).items():
-        if member["role"] != "leader" and member["state"] == "streaming":
+        if member["role"] not in LEADERS and member["state"] == "streaming":
             return name
     raise ClusterError("no replica is streaming", "Look at `pgha check`.")
 

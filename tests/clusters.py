@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from pgha import ca_rotation
+from pgha import ca_rotation, sites
 from pgha.cluster import REQUIRED_GROUPS, Cluster
 from pgha.names import InventoryHost
 from pgha.secrets import NAMES, Secrets
@@ -146,8 +146,23 @@ def five_hosts(
 
 
 def cluster_with(**changes: Any) -> Cluster:
-    """Return the cluster of `five_hosts(**changes)`."""
-    return build_cluster(five_hosts(**changes))
+    """Return the cluster of `five_hosts(**changes)`; if these name another site, with that one."""
+    cluster = build_cluster(five_hosts(**changes))
+    if not cluster.general.other_folder:
+        return cluster
+    return sites.link(cluster, other_site(), OTHER_CA.certificate)
+
+
+def other_site(**settings: Any) -> Cluster:
+    """Return the cluster lyon, whose five hosts are lyon-node1 with 10.1.0.11, and so on."""
+    hosts = five_hosts(**{"cluster_name": "lyon", **settings})
+    return build_cluster(
+        InventoryHost(
+            f"lyon-{host.name}", host.groups,
+            {**host.data, "address": host.data["address"].replace("10.0.", "10.1.")},
+        )
+        for host in hosts
+    )  # fmt: skip
 
 
 def inventory_of(

@@ -63,6 +63,7 @@ from facts.footprint import Account, Origins
 from facts.parameters import Start
 from facts.restorable import Restorable
 from facts.services import UnitRun
+from facts.sites import Sites
 from facts.tls import CertificateFiles
 from operations.patroni.members import REPLAYING
 from operations.restore.plan import RestorePlan
@@ -79,6 +80,8 @@ from pgha.requirements import HostMemory
 from pgha.safety import EtcdMember, PatroniMember
 from pgha.scram import verifier
 from pgha.server_state import DatabaseState, RoleState, ServerState
+from pgha.site_guard.lag import Lag
+from pgha.site_guard.protocol import Member, Site
 from pgha.tls import new_ca, sign, utc_now
 from tests.clusters import APP_PASSWORD, CA, OTHER_CA, REQUEST
 
@@ -357,6 +360,18 @@ def host_origins(short: Mapping[str, Any], _: Query) -> Origins:
     )
 
 
+def both_sites(state: str, _: Query) -> Sites:
+    """Return a site that node1 leads, and that "follows", or whose request was "granted"."""
+    times = {"request": 7, "granted": 7} if state == "granted" else {}
+    follower = Site(
+        {"standby_cluster": {"host": "far"}, "pgha_site": times},
+        (Member("node1", "standby_leader"),),
+    )
+    return Sites(
+        follower, follower if times else Site({"ttl": 20}, (Member("far", "primary"),)), Lag()
+    )
+
+
 EXPAND: dict[str, Callable[[Any, Query], Any]] = {
     "FilesAndUnits": files_and_units,
     "EtcdHealth": etcd_health,
@@ -379,5 +394,6 @@ EXPAND: dict[str, Callable[[Any, Query], Any]] = {
     "AvailablePackages": available_packages,
     "MajorProgress": major_progress,
     "UpgradeReport": upgrade_report,
+    "BothSites": both_sites,
     "HostOrigins": host_origins,
 }

@@ -21,6 +21,7 @@ class Archive:
         text = files.render(
             "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder,
             controldata=folder / "pg_controldata", notice_seconds=3, fence=folder / "fence",
+            other=None,
         )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"

@@ -57,6 +57,7 @@ def push(data: Path, refused: str, wal: str = f"pg_wal/{READY[0]}") -> tuple[int
         "pgbackrest/pgha-pgbackrest-push.j2",
         stanza="pgha",
         configs=configs,
+        site_slot="",
         controldata="pg_controldata",
         socket_dir=data,
     )

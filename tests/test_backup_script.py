@@ -17,7 +17,10 @@ def backup(
 ) -> subprocess.CompletedProcess[str]:
     """Take a backup with a fake pgbackrest, on a disk with room until the file `full` exists."""
     text = files.render(
-        "pgbackrest/pgha-backup.j2", cluster=cluster_with(), keep_reserve="keep-reserve"
+        "pgbackrest/pgha-backup.j2",
+        cluster=cluster_with(),
+        keep_reserve="keep-reserve",
+        pgbackrest="pgbackrest",
     )
     for name, script in {
         "backup": text,

@@ -23,6 +23,7 @@ def check(
         "restore/pgha-check.j2",
         cluster=cluster,
         restore_test=restore_test,
+        pgbackrest="pgbackrest",
         keep_reserve="keep-reserve",
         numbers={"verify": 1, "verify-offsite": 2},
         scheduled=["verify"],

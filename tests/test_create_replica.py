@@ -30,6 +30,7 @@ class Member:
             "pgbackrest/pgha-create-replica.j2",
             psql=folder / "psql",
             stanza="pgha",
+            other=None,
             curl="curl",
             rest_url="https://10.0.0.12:8008",
         )

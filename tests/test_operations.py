@@ -65,6 +65,7 @@ WITHOUT_CASES = {
     "record.save_objects",
     "run.barrier",
     "secrets.create_file",
+    "secrets.create_file_of_second_site",
     "secrets.write_client_certificate",
     "status.print_note",
     "util.wait.wait_for_all",

@@ -24,10 +24,11 @@ from operations.etcd import auth as etcd_auth
 from operations.etcd import members as etcd
 from operations.monitoring import exporters, server
 from operations.packages import updates
-from operations.patroni import early_failover, failover_slots, takeover
+from operations.patroni import early_failover, failover_slots, site, takeover
 from operations.patroni import members as patroni
 from operations.pgbackrest import clones, repositories, restore_test
 from operations.pgbackrest import hosts as pgbackrest
+from operations.pgbackrest import site as site_backups
 from operations.restore import recover
 from operations.tls import certificates
 from operations.upgrade.major import members as major_members
@@ -134,7 +135,7 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     }
     outcome = harness.run(keepalived.configure, with_virtual_ip)
     contents |= {("haproxy", path): text for path, text in outcome.files.items()}
-    contents |= _monitoring(platform) | _upgrades(platform)
+    contents |= _monitoring(platform) | _upgrades(platform) | _sites(platform)
     adopted = Node(test_adopt.CLUSTER, test_adopt.CLUSTER.host("node1"), test_adopt.PLATFORM)
     part = takeover.Adoption("primary", test_adopt.running(), has_begun=False)
     contents["node1", ADOPT_SCRIPT] = takeover.script(adopted, part)
@@ -163,6 +164,18 @@ def _monitoring(platform: str) -> dict[tuple[str, str], str]:
         outcome = harness.run(operation, {**case, "host": "pgbackrest"})
         contents |= {("pgbackrest", path): text for path, text in outcome.files.items()}
     return contents
+
+
+def _sites(platform: str) -> dict[tuple[str, str], str]:
+    """Return the files that only a cluster with another site has."""
+    case = {"cluster": {"cluster_standby": "../lyon"}, "platform": platform, "facts": BARE}
+    runs: list[tuple[Any, str]] = [(site.start, "node1")]
+    runs += [(site_backups.configure, "node1"), (site_backups.configure, "pgbackrest")]
+    return {
+        (host, path): text
+        for operation, host in runs
+        for path, text in harness.run(operation, {**case, "host": host}).files.items()
+    }
 
 
 def _upgrades(platform: str) -> dict[tuple[str, str], str]:
@@ -250,6 +263,7 @@ SECRETS_IN: dict[Any, set[str]] = {
     for path in PATRONI.values()
 } | {
     ETCDCTL: {"etcd_root"},
+    ("pgbackrest", site_backups.SERVER_CONFIG): {"backup_cipher"},
     "/var/lib/pgha-upgrade/login": {"etcd_patroni"},
     "/etc/pgha/upgrade.pgpass": {"rewind"},
     CA_FILE: {"ca_certificate"},  # public

@@ -20,6 +20,7 @@ from operations.checks import (
     patroni,
     postgresql,
     routing,
+    site,
     slots,
     tls,
 )
@@ -39,6 +40,7 @@ CHECKS = (
         "patroni", "postgres", "first", patroni.collect, patroni.evaluate,
         unit="patroni", patience=patroni.patience,
     ),
+    Check("site", "postgres", "first", site.collect, site.evaluate, is_optional=True),
     Check("parameters", "postgres", "all", postgresql.collect_parameters, postgresql.parameters),
     Check(
         "tablespaces", "postgres", "first", postgresql.collect_tablespaces, postgresql.tablespaces,

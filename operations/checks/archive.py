@@ -76,7 +76,7 @@ def _push_error(node: Node) -> str:
 
 
 def archiving(
-    _: Cluster,
+    cluster: Cluster,
     segment: str | None,
     missing: Sequence[str],
     seconds: float,
@@ -91,6 +91,8 @@ def archiving(
     if not segment and excluded:
         evidence = f"no primary in this run, which excludes {', '.join(excluded)}"
         return CheckResult("skipped", evidence)
+    if not segment and cluster.other and not error:
+        return CheckResult("skipped", "this site has no primary that could end a segment")
     problems = [] if segment else ["could not end a WAL segment: no primary answers"]
     problems += [f"{segment} is not in repository {n} after {seconds:.0f} s" for n in missing]
     problems += [error] if error else []

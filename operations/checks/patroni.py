@@ -83,10 +83,12 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
         problems += _member_problems(member, primary, cluster.verify.max_lag_mib)
     replicas = [member for member in members if not member.is_leader]
     synchronous = [member.name for member in replicas if member.is_synchronous]
-    if replicas and not synchronous and cluster.general.durability != "async":
+    follows = primary is not None and primary.role == "standby_leader"
+    if replicas and not (synchronous or follows) and cluster.general.durability != "async":
         problems.append("no replica is synchronous: none takes over if the primary fails")
     lag = format_size(max((member.lag or 0 for member in replicas), default=0))
-    evidence = f"primary {primary.name} on timeline {primary.timeline}, " if primary else ""
+    title = "standby leader" if follows else "primary"
+    evidence = f"{title} {primary.name} on timeline {primary.timeline}, " if primary else ""
     evidence += f"{len(replicas)} of {len(answers) - 1} replicas streaming, lag {lag}"
     if synchronous:
         evidence += f", synchronous: {', '.join(synchronous)}"

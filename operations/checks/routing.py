@@ -43,17 +43,19 @@ def writes(
     """
     primary = leader(members)
     problems = [] if primary else ["no primary"]
+    follows = primary is not None and primary.role == "standby_leader"  # writes are forwarded
     for session in sessions:
         server = _server(cluster, session)
         if not session["address"]:
             problems.append(f"{port} does not answer: {_error(session)}")
-        elif session["in_recovery"] or (primary and server != primary.name):
+        elif session["in_recovery"] or (primary and not follows and server != primary.name):
             problems.append(f"{port} leads to {server}, which is not the primary")
         elif not session["written"]:
             problems.append(f"{server} rejects a write: {_error(session)}")
     if not sessions:
         problems.append(f"could not connect to {port}")
-    evidence = f"{port} leads to {primary.name if primary else '?'}, which accepts writes"
+    server = _server(cluster, sessions[0]) if sessions else "?"
+    evidence = f"{port} leads to {server}, which accepts writes"
     return result(evidence, problems, _hint(cluster, port))
 
 
@@ -140,7 +142,7 @@ def virtual_ip(
 
 
 def _server(cluster: Cluster, session: Session) -> str:
-    names = {member.address: member.name for member in cluster.postgres_members}
+    names = {member.address: member.name for member in cluster.of_both_sites("postgres")}
     return names.get(session["address"], session["address"])
 
 

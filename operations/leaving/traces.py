@@ -9,7 +9,7 @@ from operations import haproxy, keepalived, pgbouncer, system
 from operations.etcd import members as etcd
 from operations.monitoring import server as prometheus
 from operations.packages import apt
-from operations.patroni import early_failover, failover_slots
+from operations.patroni import early_failover, failover_slots, site
 from operations.pgbackrest import clones, hosts, repositories
 from operations.pgbackrest.repositories import UNITS
 from operations.util.errors import readable
@@ -67,10 +67,11 @@ def of(node: Node) -> dict[str, Traces]:
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
              failover_slots.UNIT_FILE, early_failover.UNIT_FILE, hosts.SERVER_UNIT,
-             f"{UNITS}/{major.UNIT}"),
+             f"{UNITS}/{major.UNIT}", site.UNIT_FILE),
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
-             major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE),
+             major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE,
+             site.LIBRARY, site.STATE, "/run/pgha-site"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)

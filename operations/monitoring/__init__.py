@@ -6,6 +6,7 @@ Without a host in the group monitoring and without monitoring_networks, nothing 
 from pyinfra import host
 
 from operations.monitoring import exporters, server
+from operations.patroni import site
 from pgha import metrics
 from pgha.cluster import Node
 
@@ -17,6 +18,8 @@ def deploy(node: Node) -> None:
         return
     if node.is_postgres:
         exporters.create_role(node=node)
+    if node.is_postgres and node.cluster.other:
+        site.export_metrics(node=node)
     for exporter in host.loop(list(metrics.EXPORTERS)):
         if exporter in node.cluster.exporters(node.host):
             exporters.configure(node=node, exporter=exporter)

@@ -10,6 +10,7 @@ from operations.patroni import (
     failover_slots,
     members,
     parameters,
+    site,
     timeouts,
 )
 from operations.postgresql import databases
@@ -25,6 +26,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     """
     parameters.test(node=node)
     postgresql.set_system_passwords(node=node, secrets=secrets)
+    if node.cluster.other:
+        site.install(node=node)
     members.configure(node=node, secrets=secrets)
     selinux.label(node.platform, {node.cluster.postgresql.data_dir: selinux.DATABASE})
     is_first = run.first_of(node.cluster.postgres_members)
@@ -35,6 +38,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     failover_slots.configure(node=node)
     early_failover.configure(node=node)
     dynamic_config.wait_applied(node=node)
+    site.start(node=node)  # it is removed only after Patroni has stopped calling it
     timeouts.exempt_roles(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)

@@ -102,6 +102,8 @@ def _has_changed(node: Node, replica: str) -> bool:
 
 def missing_copies(node: Node, primary: str, replica: str) -> list[str]:
     """Return the slots that would be lost if a replica became the primary now."""
+    if node.cluster.other and _is_in_recovery(node, primary):
+        return []  # at a site that follows: PostgreSQL copies slots only from a primary
     copies = _read(node, replica)
     return [
         name
@@ -117,6 +119,11 @@ def with_copies(node: Node, members: Sequence[PatroniMember]) -> list[PatroniMem
     if not (primary and node.cluster.has_logical_replication):
         return list(members)
     return [m for m in members if m.is_leader or not missing_copies(node, primary, m.name)]
+
+
+def _is_in_recovery(node: Node, name: str) -> bool:
+    found = read(LogicalSlots, on=name, **node.server)
+    return found is not None and found["in_recovery"]
 
 
 def _read(node: Node, name: str) -> dict[str, LogicalSlot]:

@@ -7,6 +7,7 @@ from pathlib import PurePosixPath
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from facts import sites
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
@@ -21,7 +22,7 @@ from pgha import wal
 from pgha.access import pg_hba, pg_ident
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
 from pgha.early_failover import fence
-from pgha.patroni_config import APPLIED, dynamic_configuration
+from pgha.patroni_config import bootstrap_configuration
 from pgha.safety import PatroniMember
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, ServiceIdentity
@@ -184,7 +185,6 @@ def desired_files(node: Node, secrets: Secrets) -> list[File | Directory]:
 
 def _patroni_config(node: Node, secrets: Secrets) -> File:
     cluster = node.cluster
-    dynamic = dynamic_configuration(cluster)
     supports = {each.name.lower(): packages.supports(node, each) for each in FEATURES}
     content = files.render(
         "patroni/patroni.yml.j2",
@@ -194,7 +194,8 @@ def _patroni_config(node: Node, secrets: Secrets) -> File:
         secrets=secrets,
         identity=ServiceIdentity("postgres", node.name),
         ca_file=CA_FILE,
-        dynamic_configuration={**dynamic, APPLIED: dynamic},
+        dynamic_configuration=bootstrap_configuration(cluster),
+        site_guard=sites.PROGRAM,
         socket_dir=SOCKET_DIR,
         create_replica=CREATE_REPLICA,
         pg_rewind=PG_REWIND,

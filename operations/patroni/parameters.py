@@ -22,6 +22,7 @@ from pgha.errors import ClusterError
 from pgha.patroni_config import dynamic_configuration, new_parameters
 from pgha.record import Record
 from pgha.requirements import require_for_data, require_memory
+from pgha.tls import CA_FILE
 
 _tested = per_run(set[str])
 """The hosts whose parameters need no further test in this run."""
@@ -81,6 +82,8 @@ def _require_start(node: Node, name: str, parameters: Mapping[str, Any]) -> bool
     Returns False if PostgreSQL is not installed there, or if the host is unreachable.
     """
     bin_dir, port = node.platform.postgresql_bin, node.cluster.postgresql.port
+    if "ssl_ca_file" in parameters:  # a later phase writes the file with the CAs of two sites
+        parameters = {**parameters, "ssl_ca_file": CA_FILE}
     script = start_script(bin_dir, port, parameters, access.pg_hba(node.cluster))
     stdin = StringIO(script)
     start = read_if_up(TemporaryInstance, name, fresh=True, bin_dir=bin_dir, _stdin=stdin)

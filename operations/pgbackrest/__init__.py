@@ -1,7 +1,7 @@
 """pgBackRest: WAL archiving, scheduled backups and their checks, and clones."""
 
 from operations import ssh_trust
-from operations.pgbackrest import clones, former, hosts, repositories, restore_test
+from operations.pgbackrest import clones, former, hosts, repositories, restore_test, site
 from operations.util import selinux
 from pgha.cluster import Node
 from pgha.secrets import Secrets
@@ -9,6 +9,7 @@ from pgha.secrets import Secrets
 
 def configure(node: Node, secrets: Secrets) -> None:
     """Configure pgBackRest before PostgreSQL first starts, so that no WAL is left out."""
+    site.configure(node=node, secrets=secrets)
     if node.is_repository:
         hosts.configure_repository_host(node=node, secrets=secrets)
         directories = repositories.local_directories(node.cluster)

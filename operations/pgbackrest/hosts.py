@@ -11,7 +11,7 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.files import ComponentState
 from facts.pgbackrest import PgbackrestInfo, Repository
 from operations import Commands, operation, run
-from operations.pgbackrest import repositories
+from operations.pgbackrest import repositories, site
 from operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS
 from operations.util import files, units
 from operations.util.errors import refuse_or_skip
@@ -19,6 +19,7 @@ from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import retry
+from pgha import sites
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.early_failover import fence
 from pgha.errors import ClusterError
@@ -41,6 +42,8 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
         fence=fence.FILE,
+        other=cluster.other,
+        site_config=site.CLIENT_CONFIG,
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         # Until HAProxy's next check, a second for it, and one for a repeated connection.
         notice_seconds=math.ceil(cluster.haproxy.check_ms / 1000) + 2,
@@ -49,6 +52,8 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         "pgbackrest/pgha-create-replica.j2",
         psql=node.platform.psql,
         stanza=cluster.stanza,
+        other=cluster.other,
+        site_config=site.CLIENT_CONFIG,
         curl=PATRONI_CURL,
         rest_url=cluster.rest_url(node.host),
     )
@@ -81,7 +86,7 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
     timers = repositories.backup_timers(cluster)
     keys = repositories.key_files(cluster, secrets)
     backup_units = repositories.backup_units(cluster)
-    backup = files.render("pgbackrest/pgha-backup.j2", cluster=cluster, keep_reserve=KEEP_RESERVE)
+    backup = _render("pgbackrest/pgha-backup.j2", node, keep_reserve=KEEP_RESERVE)
     config = _render(
         "pgbackrest/repository.conf.j2",
         node,
@@ -134,6 +139,9 @@ def create_stanza(node: Node) -> Commands:
     if info["errors"]:
         _skip_unreadable(cluster, info, hint)
         return
+    if run.options().bootstrap and info["backups"] and not info["stanza"]:
+        host.noop("only an additional repository is left: the restore creates the stanza")
+        return
     is_upgraded = info["stanza"] and info["version"] != str(cluster.postgresql.version)
     with_backup = {backup["repository"] for backup in info["backups"] if backup["type"] == "full"}
     missing = [
@@ -149,7 +157,7 @@ def create_stanza(node: Node) -> Commands:
         command = "stanza-upgrade" if is_upgraded else "stanza-create"
         yield retry(pgbackrest_command(cluster, command), tries=60)
     # Unlike a backup, this fails if any database host is down.
-    if all(member.name in run.active_hosts() for member in cluster.postgres_members):
+    if not cluster.other and all(m.name in run.active_hosts() for m in cluster.postgres_members):
         yield pgbackrest_command(cluster, "check")
     for repository in missing:
         say(f"taking the first full backup to repository {repository.name}")
@@ -185,7 +193,7 @@ def _skip_unreadable(cluster: Cluster, info: Repository, hint: str) -> None:
 def pgbackrest_command(cluster: Cluster, arguments: str) -> StringCommand:
     """Return a command that runs pgBackRest on the repository host."""
     return StringCommand(
-        "cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza",
+        f"cd / && runuser -u postgres -- {site.program(cluster)} --log-level-console=warn --stanza",
         QuoteString(cluster.stanza),
         arguments,
     )
@@ -214,6 +222,7 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
     script = files.render(
         "pgbackrest/pgha-pgbackrest-push.j2",
         stanza=node.cluster.stanza,
+        site_slot=sites.SLOT if node.cluster.other else "",
         configs=configs or [CONFIG],
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         socket_dir=SOCKET_DIR,
@@ -270,6 +279,7 @@ def _render(template: str, node: Node, **values: Any) -> str:
         identity=ServiceIdentity("pgbackrest", node.name),
         ca_file=CA_FILE,
         socket_dir=SOCKET_DIR,
+        pgbackrest=site.program(node.cluster),
         **values,
     )
 

@@ -6,7 +6,7 @@ from pyinfra import host
 
 from facts.as_owner import AS_OWNER
 from operations import Commands, operation
-from operations.pgbackrest import repositories
+from operations.pgbackrest import repositories, site
 from operations.util import files
 from operations.util.files import Directory, File
 from pgha import patroni_config
@@ -99,6 +99,7 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
     check = files.render(
         "restore/pgha-check.j2",
         cluster=cluster,
+        pgbackrest=site.program(cluster),
         restore_test=RESTORE_TEST,
         keep_reserve=repositories.KEEP_RESERVE,
         numbers={

@@ -26,6 +26,7 @@ from operations.preflight import (
     other_software,
     reads,
     releases,
+    site,
 )
 from operations.secrets import (
     SECRETS_LOST,
@@ -55,6 +56,7 @@ _nodes: dict[str, Node] = {}
 @report_errors()
 def node() -> Node:
     """Return this host as a node of the cluster, or refuse to go on if it cannot be one."""
+    site.refuse_script(_node())
     return _node()
 
 
@@ -160,6 +162,7 @@ def check_running(purpose: str) -> tuple[Node, Secrets]:
     + purpose: what needs the secrets, as in "switchover needs Patroni's password"
     """
     checked, secrets = _node(), require_secrets(purpose)
+    site.refuse_script(checked)
     lock.take()
     (applied,) = _read(checked, [changes.request(checked)])
     changes.refuse(checked, secrets, applied)
@@ -190,6 +193,8 @@ def _check_host(node: Node, secrets: Secrets) -> Node:
         environment.refuse(node, setup)
         other_software.refuse(node, others)
     record.remember(node.name, applied)
+    if has_data and run.options().phases != "certificates":
+        site.refuse_deploy(node, secrets, results[0]["data"] == "cluster")
     if has_data:
         data.refuse(node, results[0], applied)
         databases.refuse_unsafe(node, secrets)

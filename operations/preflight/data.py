@@ -123,7 +123,7 @@ def _refuse_empty_cluster(node: Node) -> None:
         _refuse_former_state(cluster)
     except ConnectError:
         return  # an unreachable member may have data; Patroni then waits for it
-    if run.options().bootstrap:
+    if run.options().bootstrap or cluster.general.standby_of:  # that copies the other site
         return
     try:
         backups = read(PgbackrestInfo, on=repository, stanza=cluster.stanza)

@@ -19,6 +19,7 @@ UNITS = {
     "Patroni REST": "patroni.service",
     "PostgreSQL": "patroni.service",
     "pgBackRest": "pgbackrest-server.service",
+    "backups for the other site": "pgha-site-backups.service",
     "writes": "haproxy.service",
     "reads": "haproxy.service",
     "HAProxy statistics": "haproxy.service",

@@ -13,6 +13,7 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.files import ComponentState
 from facts.tls import CertificateFiles, Handshakes, ServiceCertificates, TrustedCertificates
 from operations import Commands, operation
+from operations.pgbackrest import site
 from operations.pgbackrest.hosts import SERVER
 from operations.util import files
 from operations.util.errors import readable
@@ -25,6 +26,7 @@ from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.tls import (
     CA_FILE,
+    SITES_FILE,
     ServiceIdentity,
     end_of,
     renewal_reason,
@@ -54,15 +56,17 @@ def issue(node: Node, secrets: Secrets, renew: bool = False) -> Commands:
     (`reload_local_certificate`). Each certificate gets a new key, so that a stolen key becomes
     useless.
     """
-    ca_file = File(CA_FILE, secrets.ca.certificate)
+    ca_files = [File(CA_FILE, secrets.ca.certificate)]
+    if node.cluster.other:
+        ca_files.append(File(SITES_FILE, secrets.ca.certificate + node.cluster.other_ca))
     identities = node.cluster.identities(node.host)
     directories = [Directory(identity.directory) for identity in identities]
     current = files.read(
-        [ca_file, *directories], also=[identity.certificate for identity in identities]
+        [*ca_files, *directories], also=[identity.certificate for identity in identities]
     )
-    changed = files.differing([ca_file], current)
+    changed = files.differing(ca_files, current)
     certificates = _read_certificates([identity.directory for identity in identities])
-    if changed and CA_FILE in current["paths"]:
+    if ca_files[0] in changed and CA_FILE in current["paths"]:
         _refuse_outdated_secrets(secrets, certificates)
     yield from files.write(changed)
     unsafe = files.differing(directories, current)
@@ -156,6 +160,8 @@ def _wait_until_presented(node: Node, identity: ServiceIdentity, seconds: float)
 
 def _reload(cluster: Cluster, identity: ServiceIdentity) -> StringCommand:
     reload = f"systemctl reload {UNITS[identity.service]}"
+    if identity.service == "pgbackrest" and cluster.other:  # it may have two servers
+        reload = f"systemctl try-reload-or-restart '{SERVER}*' {site.UNIT}"
     if identity.service != "postgres":
         return StringCommand(reload)
     # Patroni would reload PostgreSQL only in its next loop. This reloads PostgreSQL at once. The
@@ -169,8 +175,8 @@ def _reload(cluster: Cluster, identity: ServiceIdentity) -> StringCommand:
 
 def is_older_than_ca_file(current: ComponentState, identity: ServiceIdentity) -> bool:
     certificate = current["paths"].get(identity.certificate)
-    ca_file = current["paths"].get(CA_FILE)
-    return bool(certificate and ca_file and certificate["mtime"] < ca_file["mtime"])
+    changes = [current["paths"][p]["mtime"] for p in (CA_FILE, SITES_FILE) if p in current["paths"]]
+    return bool(certificate and changes and certificate["mtime"] < max(changes))
 
 
 def _refuse_outdated_secrets(secrets: Secrets, certificates: dict[str, CertificateFiles]) -> None:

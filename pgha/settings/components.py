@@ -40,6 +40,21 @@ class General(Component, prefix="cluster_", effect=Effect.RELOAD):
     timing: Annotated[Literal["fast", "relaxed"], Effect.ETCD] = Field(
         description="fast or relaxed"
     )
+    standby: str = Field(description='the folder of the second site, such as "../lyon", or ""')
+    standby_of: str = Field(description='the folder of the first site, such as "../paris", or ""')
+
+    @property
+    def other_folder(self) -> str:
+        return self.standby_of or self.standby
+
+    @model_validator(mode="after")
+    def is_one_of_two_sites(self) -> Self:
+        if self.standby and self.standby_of:
+            raise ClusterError(
+                "cluster_standby and cluster_standby_of are both set",
+                "Remove one. A database can have two sites, but not three.",
+            )
+        return self
 
 
 class Tls(Component, prefix="tls_"):

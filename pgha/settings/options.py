@@ -29,6 +29,8 @@ OF_SCRIPTS = {
     "day2/rotate_certificates.py": DEPLOY,
     "day2/rotate_passwords.py": ("secrets", *DEPLOY),
     "day2/show_secrets.py": ("secret",),
+    "day2/site_promote.py": ("confirm",),
+    "day2/site_switch.py": (),
     "day2/switchover.py": ("candidate",),
     "day2/upgrade.py": ("reboot", "max_transaction_seconds"),
     "day2/upgrade_keep.py": (),

@@ -8,6 +8,7 @@ from pgha_cli.commands import (
     operating,
     restoring,
     secrets,
+    sites,
     upgrading,
 )
 
@@ -16,5 +17,5 @@ from pgha_cli.commands import leaving
 
 __all__ = [
     "deploying", "leaving", "looking", "moving_in", "operating", "pgha", "restoring", "secrets",
-    "upgrading",
+    "sites", "upgrading",
 ]  # fmt: skip

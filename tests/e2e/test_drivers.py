@@ -33,15 +33,27 @@ PORTS = {
 }
 
 
-def start(driver: str, port: str) -> subprocess.Popen[str]:
+def install(ca: str) -> None:
+    """Install the applications on the host outside the cluster, with the CAs to trust."""
+    packages = f"apt-get -q update; apt-get -q -y install --no-install-recommends {PACKAGES}"
+    bed.on("outsider", f"command -v javac || {{ {packages}; }}", timeout=deadlines.INSTALL)
+    bed.on("outsider", f"rm -rf {FOLDER}")
+    bed.docker("cp", str(bed.ROOT / "tests/e2e/drivers"), f"{bed.OUTSIDER.container}:{FOLDER}")
+    bed.on("outsider", f"cat >{FOLDER}/ca.crt", stdin=ca)
+    bed.on("outsider", f"cd {FOLDER} && javac WithJdbc.java")
+
+
+def start(
+    driver: str, port: str, hosts: str = bed.VIRTUAL_IP, password: str = ""
+) -> subprocess.Popen[str]:
     """Start an application on the host outside the cluster."""
     number, database, writes = PORTS[port]
     variables = {
-        "DB_HOST": bed.VIRTUAL_IP,
+        "DB_HOST": hosts,
         "DB_PORT": str(number),
         "DB_NAME": database,
         "DB_WRITES": writes,
-        "DB_PASSWORD": bed.secrets()["app"],
+        "DB_PASSWORD": password or bed.secrets()["app"],
     }
     names = [word for name in variables for word in ("-e", name)]
     command = ["bash", "-c", f"cd {FOLDER} && {COMMANDS[driver]}"]
@@ -64,12 +76,7 @@ def read_until(line: str, output: IO[str] | None) -> str:
 @pytest.fixture(scope="module")
 def outputs(deployed: bed.Run) -> Iterator[dict[tuple[str, str], str]]:
     """What each application printed, before and after a switchover."""
-    install = f"apt-get -q update; apt-get -q -y install --no-install-recommends {PACKAGES}"
-    bed.on("outsider", f"command -v javac || {{ {install}; }}", timeout=deadlines.INSTALL)
-    bed.on("outsider", f"rm -rf {FOLDER}")
-    bed.docker("cp", str(bed.ROOT / "tests/e2e/drivers"), f"{bed.OUTSIDER.container}:{FOLDER}")
-    bed.on("outsider", f"cat >{FOLDER}/ca.crt", stdin=bed.on("haproxy", "cat /etc/pgha/ca.crt"))
-    bed.on("outsider", f"cd {FOLDER} && javac WithJdbc.java")
+    install(bed.on("haproxy", "cat /etc/pgha/ca.crt"))
     with bed.connect(bed.RW) as connection:
         connection.execute("CREATE TABLE IF NOT EXISTS visits (at timestamptz DEFAULT now())")
     running = {(driver, port): start(driver, port) for driver in COMMANDS for port in PORTS}

@@ -214,3 +214,29 @@ def test_a_replica_is_recreated_from_the_second_repository_if_the_first_one_is_m
         assert "repo2: restore backup set" in log
     finally:
         bed.on("pgbackrest", f"mv {repository}.away {repository}")
+
+
+def test_the_cluster_is_restored_on_new_hosts_from_a_bucket_alone(
+    cluster: None, options: list[str], bucket: dict[str, Any]
+) -> None:
+    """Follow "Only an additional repository is left" in docs/restore.md."""
+    offsite = json.loads(options[1].partition("=")[2])[-1] | {"path": "/lost-site"}
+    setting = ("--data", f"pgbackrest_repositories={json.dumps([offsite])}")
+    bed.deploy()
+    bed.deploy(*setting)
+    with writing() as writers:
+        bed.wait_until("writes", lambda: len(writers[0].acknowledged) > 50, deadlines.SERVICE_BACK)
+    committed, segment = {row for each in writers for row in each.acknowledged}, switch_wal()
+    bed.wait_until("archiving", partial(has_segments, 2, segment), deadlines.ARCHIVED)
+    ca = bed.on("pgbackrest", f"cat {CA}")
+    bed.docker("rm", "--force", "--volumes", *(host.container for host in bed.HOSTS.values()))
+    bed.up()
+    for host in (*bed.NODES, "pgbackrest"):
+        bed.on(host, f"mkdir -p /etc/pgha && cat >{CA}", stdin=ca)
+    bed.deploy(*setting, "--data", "bootstrap=empty")
+    arguments = [*CONFIRM, "--data", "target=latest", "--data", f"repository={bucket['name']}"]
+    run = bed.pyinfra("day2/restore.py", "-y", *arguments, *setting)
+    assert run.code == 0, run.stderr[-6000:] + run.stdout[-6000:]
+    assert rows() == committed
+    assert {backup["database"]["repo-key"] for backup in info()["backup"]} == {1, 2}
+    assert bed.deploy(*setting).changes == []

@@ -15,8 +15,11 @@ class WithJdbc {
         login.put("password", System.getenv("DB_PASSWORD"));
         login.put("sslmode", "verify-full");
         login.put("sslrootcert", "/srv/drivers/ca.crt");
-        connection = DriverManager.getConnection("jdbc:postgresql://" + System.getenv("DB_HOST") + ":"
-            + System.getenv("DB_PORT") + "/" + System.getenv("DB_NAME"), login);
+        String port = ":" + System.getenv("DB_PORT");
+        String hosts = System.getenv("DB_HOST").replace(",", port + ",") + port;
+        if (hosts.contains(",")) login.put("targetServerType", "primary");
+        connection = DriverManager.getConnection(
+            "jdbc:postgresql://" + hosts + "/" + System.getenv("DB_NAME"), login);
     }
 
     static void work() throws SQLException {

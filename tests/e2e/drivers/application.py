@@ -12,6 +12,8 @@ from typing import Any
 CA_FILE = "/srv/drivers/ca.crt"
 HOST, PORT = os.environ["DB_HOST"], int(os.environ["DB_PORT"])
 NAME, PASSWORD = os.environ["DB_NAME"], os.environ["DB_PASSWORD"]
+# DB_HOST may have the addresses of two sites, with a comma between them.
+SITES = {"target_session_attrs": "read-write", "connect_timeout": 3} if "," in HOST else {}
 TRANSACTION = (
     "INSERT INTO visits DEFAULT VALUES"
     if os.environ["DB_WRITES"] == "yes"

@@ -2,7 +2,7 @@ import asyncio
 import ssl
 
 import asyncpg
-from application import CA_FILE, HOST, NAME, PASSWORD, PORT, TRANSACTION, run
+from application import CA_FILE, HOST, NAME, PASSWORD, PORT, SITES, TRANSACTION, run
 
 loop = asyncio.new_event_loop()
 connection: asyncpg.Connection
@@ -11,8 +11,9 @@ connection: asyncpg.Connection
 async def connect() -> None:
     global connection
     connection = await asyncpg.connect(
-        host=HOST, port=PORT, database=NAME, user="app", password=PASSWORD,
+        host=HOST.split(","), port=PORT, database=NAME, user="app", password=PASSWORD,
         ssl=ssl.create_default_context(cafile=CA_FILE),
+        target_session_attrs=SITES.get("target_session_attrs"),
     )  # fmt: skip
 
 

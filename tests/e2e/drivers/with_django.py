@@ -1,5 +1,5 @@
 import django
-from application import CA_FILE, HOST, NAME, PASSWORD, PORT, TRANSACTION, run
+from application import CA_FILE, HOST, NAME, PASSWORD, PORT, SITES, TRANSACTION, run
 from django.conf import settings
 from django.db import DataError, close_old_connections, connection, transaction
 from django.db.utils import Error
@@ -11,6 +11,7 @@ settings.configure(
             "HOST": HOST, "PORT": PORT, "NAME": NAME, "USER": "app", "PASSWORD": PASSWORD,
             "OPTIONS": {
                 "sslmode": "verify-full", "sslrootcert": CA_FILE, "server_side_binding": True,
+                **SITES,
             },
             "CONN_MAX_AGE": None,  # keeps connections between requests
             "CONN_HEALTH_CHECKS": True,  # replaces those that a switchover has ended

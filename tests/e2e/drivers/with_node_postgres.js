@@ -3,6 +3,7 @@ const readline = require("readline");
 const { Pool } = require("pg");
 
 const env = process.env;
+env.DB_HOST = env.DB_HOST.split(",").at(-1); // it accepts only one address
 const pool = new Pool({
     host: env.DB_HOST, port: Number(env.DB_PORT), database: env.DB_NAME, user: "app",
     password: env.DB_PASSWORD, max: 1,

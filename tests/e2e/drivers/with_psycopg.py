@@ -1,5 +1,5 @@
 import psycopg
-from application import CA_FILE, HOST, NAME, PASSWORD, PORT, TRANSACTION, run
+from application import CA_FILE, HOST, NAME, PASSWORD, PORT, SITES, TRANSACTION, run
 
 connection: psycopg.Connection
 
@@ -8,7 +8,7 @@ def connect() -> None:
     global connection
     connection = psycopg.connect(
         host=HOST, port=PORT, dbname=NAME, user="app", password=PASSWORD,
-        sslmode="verify-full", sslrootcert=CA_FILE, autocommit=True,
+        sslmode="verify-full", sslrootcert=CA_FILE, autocommit=True, **SITES,
     )  # fmt: skip
 
 

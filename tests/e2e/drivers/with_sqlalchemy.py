@@ -1,9 +1,9 @@
-from application import CA_FILE, HOST, NAME, PASSWORD, PORT, TRANSACTION, run
+from application import CA_FILE, HOST, NAME, PASSWORD, PORT, SITES, TRANSACTION, run
 from sqlalchemy import URL, create_engine, exc, text
 
 engine = create_engine(
     URL.create("postgresql+psycopg", "app", PASSWORD, HOST, PORT, NAME),
-    connect_args={"sslmode": "verify-full", "sslrootcert": CA_FILE},
+    connect_args={"sslmode": "verify-full", "sslrootcert": CA_FILE, **SITES},
     pool_pre_ping=True,  # replaces connections that a switchover has ended
 )
 

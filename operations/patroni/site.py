@@ -1,0 +1,68 @@
+"""The service on each member that lets only one of two sites accept writes: pgha/site_guard."""
+
+from pyinfra import host
+from pyinfra.api import QuoteString, StringCommand
+
+from facts.as_owner import AS_OWNER
+from facts.sites import PROGRAM
+from operations import Commands, operation, packages
+from operations.util import files, services
+from operations.util.files import File
+from pgha import site_guard
+from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.versions import Feature
+
+UNIT = "pgha-site.service"
+UNIT_FILE = f"/etc/systemd/system/{UNIT}"
+LIBRARY, STATE = "/usr/local/lib/pgha-site", "/var/lib/pgha-site"
+
+
+@operation("Install the guard of the sites")
+def install(node: Node) -> Commands:
+    """Write the program. Call this before Patroni's configuration names it."""
+    if not packages.supports(node, Feature.SECOND_SITE):
+        raise ClusterError(
+            f"a second site needs Patroni 4.1, but {node.name} has an older version",
+            'Set packages_source = "pgdg", deploy, and run `pgha upgrade`.',
+        )
+    yield from files.update(_program(node), "already installed")
+
+
+@operation("Start the guard of the sites")
+def start(node: Node) -> Commands:
+    """Run the service, which reads Patroni's configuration; remove it without another site."""
+    if node.cluster.other:
+        unit = File(UNIT_FILE, files.render("patroni/pgha-site.service.j2", program=PROGRAM))
+        desired = [*_program(node), unit]
+        yield from services.apply(UNIT, desired, [file.path for file in desired], is_simple=True)
+    elif UNIT_FILE in files.read([], also=[UNIT_FILE])["paths"]:
+        yield StringCommand(
+            f"{AS_OWNER}systemctl disable --now {UNIT} && as_owner rm -f", QuoteString(_link(node)),
+            f"&& rm -rf {PROGRAM} {LIBRARY} {STATE} {UNIT_FILE}",
+        )  # fmt: skip
+    else:
+        host.noop("there is no other site")
+
+
+@operation("Export the lag between the sites")
+def export_metrics(node: Node) -> Commands:
+    """Let node_exporter read the file that the service writes."""
+    if _link(node) in files.read([], also=[_link(node)])["paths"]:
+        host.noop("already exported")
+        return
+    yield StringCommand(f"{AS_OWNER}as_owner ln -sf {STATE}/metrics.prom", QuoteString(_link(node)))
+
+
+def _link(node: Node) -> str:
+    return f"{node.cluster.pgbackrest.metrics_path}/pgha_site.prom"
+
+
+def _program(node: Node) -> list[File]:
+    script = files.render(
+        "patroni/pgha-site.j2",
+        library=LIBRARY,
+        python=node.platform.patroni_python,
+        patroni_config=node.platform.patroni_config,
+    )
+    return [*files.of_package(site_guard, LIBRARY), File(PROGRAM, script, mode="755")]

@@ -1,0 +1,115 @@
+"""Refuse what would separate two sites, or needs the one that accepts writes."""
+
+from facts.network import ConnectionErrors
+from facts.patroni import PatroniConfig
+from facts.sites import BothSites
+from operations import run
+from operations.util.reading import read
+from pgha import site_report, sites
+from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.secrets import Secrets, select_passwords
+from pgha.site_guard.protocol import Site
+
+# What these scripts change is replicated, so only the site that accepts writes can run them.
+NEED_WRITES = ("restore.py", "restore_undo.py", "drill.py")
+# These replace the database. The other site could not follow.
+NEED_ONE_SITE = ("adopt.py", "clone.py", "upgrade_major.py")
+
+
+def refuse_deploy(node: Node, secrets: Secrets, has_data: bool) -> None:
+    """Raise ClusterError unless this database host can be deployed with these sites."""
+    cluster, general = node.cluster, node.cluster.general
+    own = _own(node) if has_data else Site()
+    if not cluster.other:
+        if own.follows:
+            raise ClusterError(
+                f"{general.name} follows another site, but the settings name none",
+                'Set it again. See "Remove a site" in docs/sites.md.',
+            )
+        return
+    first = cluster.other.general.name
+    if general.standby_of and (names := sites.differences(cluster)):
+        raise ClusterError(
+            f"{names[0]} differs from that of {first}, but both sites have the same database",
+            f"Copy it from {general.standby_of}/group_data/all.py.",
+        )
+    if general.standby_of and own.is_set_to_write and not own.settings:
+        raise ClusterError(
+            f"{general.name} has a database of its own, so it cannot follow {first}",
+            "A second site needs empty hosts. `pgha destroy` deletes this cluster.",
+        )
+    is_partial = run.options().phases or not all(map(run.includes_host, cluster.postgres_members))
+    if own.config and not own.settings and is_partial:
+        raise ClusterError(
+            "cannot add the other site in a run that leaves out phases or database hosts",
+            "Deploy all of them. PostgreSQL would not start without the other site's CA.",
+        )
+    if general.standby_of and not has_data and run.first_of(cluster.postgres_members):
+        _require_access(node)
+    _refuse_rotation(node, own, secrets)
+
+
+def _own(node: Node) -> Site:
+    config = read(PatroniConfig, url=node.cluster.rest_url(node.host))
+    return Site(config or {})
+
+
+def _require_access(node: Node) -> None:
+    """Refuse an empty site that cannot reach the one to copy. Members may be down there."""
+    cluster, other = node.cluster, node.cluster.other
+    if not other or any(
+        read(PatroniConfig, on=m.name, url=cluster.rest_url(m))
+        for m in cluster.postgres_members
+        if m.name in run.active_hosts()
+    ):
+        return  # this is only a new member
+    for port, hosts in (
+        (other.postgresql.port, other.postgres_members),
+        (other.patroni.rest_port, other.postgres_members),
+        (other.site_backup_port, (other.repository,)),
+    ):
+        targets = [f"{each.address}:{port}" for each in hosts]
+        errors = read(ConnectionErrors, targets=targets, seconds=3) or {}
+        if len(errors) == len(targets):
+            raise ClusterError(
+                f"{node.name} could not connect to port {port} of {other.general.name}:"
+                f" {errors[targets[0]]}",
+                f"Deploy {cluster.general.standby_of} first, which opens its firewall. If that is"
+                f" done, another firewall blocks it. {sites.SETUP_HINT}",
+            )
+
+
+def _refuse_rotation(node: Node, own: Site, secrets: Secrets) -> None:
+    cluster, options = node.cluster, run.options()
+    shared = {*sites.SHARED_PASSWORDS, *cluster.password_roles}
+    rotated = select_passwords(options.rotate, cluster.password_roles) if options.rotate else ()
+    if shared & {*rotated} and (cluster.general.standby_of or own.follows):
+        raise ClusterError(
+            f"cannot rotate the database's passwords at {cluster.general.name}",
+            'Only the first site can, while it accepts writes. See "Change settings and secrets"'
+            " in docs/sites.md.",
+        )
+    found = read(BothSites) if options.ca == "replace" else None
+    if found and found.other.settings.get("trusts") != sites.fingerprint(secrets.ca.certificate):
+        raise ClusterError(
+            f"could not verify that {site_report.names(cluster)[1]} trusts the next CA",
+            f"Deploy {cluster.general.other_folder}, then run this again.",
+        )
+
+
+def refuse_script(node: Node) -> None:
+    """Raise ClusterError if this run's script cannot work at this site."""
+    scripts = {script.removeprefix("day2/") for script in run.scripts()}
+    folder = node.cluster.general.other_folder
+    if folder and scripts.intersection(NEED_ONE_SITE):
+        raise ClusterError(
+            f"the other site ({folder}) could not follow the new database",
+            'Remove the second site first, and add it again afterwards. See "Remove a site" in'
+            " docs/sites.md.",
+        )
+    if folder and scripts.intersection(NEED_WRITES) and node.is_postgres and _own(node).follows:
+        raise ClusterError(
+            f"{node.cluster.general.name} follows the other site, and accepts no writes",
+            f"Run this in {folder}. If that site is lost, run `pgha site promote` first.",
+        )

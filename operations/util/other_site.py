@@ -1,0 +1,85 @@
+"""The folder of the other site. A run reads it, but never connects to that site's hosts."""
+
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+from pyinfra.api.exceptions import PyinfraError
+
+from operations.util import inventories
+from pgha import secret_store, secrets, sites, user_files
+from pgha.cluster import Cluster
+from pgha.errors import ClusterError
+from pgha.secret_store import Source
+from pgha.secrets import Secrets
+from pgha.tls import new_ca, utc_now
+
+
+@dataclass(frozen=True)
+class Folder:
+    """The other site.
+
+    + is_new: it has no secrets file yet. A deploy of the first site creates it, to know its CA.
+    """
+
+    cluster: Cluster
+    source: Source
+    secrets: Secrets
+    is_new: bool
+
+
+def linked(cluster: Cluster, directory: Path) -> Cluster:
+    """Return the cluster in a directory with its other site, if it has one (ClusterError)."""
+    if not cluster.general.other_folder:
+        return cluster
+    other = folder(cluster, directory)
+    return sites.link(cluster, other.cluster, other.secrets.ca.certificate)
+
+
+def folder(cluster: Cluster, directory: Path) -> Folder:
+    general = cluster.general
+    path = _resolved(directory, general.other_folder)
+    setting = "cluster_standby_of" if general.standby_of else "cluster_standby"
+    try:
+        other = _read(path)
+    except (ClusterError, PyinfraError) as error:
+        problem, _, hint = str(error).partition("\n    HINT: ")
+        raise ClusterError(f"{setting}: {problem}", hint or sites.SETUP_HINT) from None
+    back = "standby" if general.standby_of else "standby_of"
+    given = vars(other.cluster.general)[back]
+    if not given or _resolved(path, given) != directory.resolve():
+        line = f'cluster_{back} = "../{directory.resolve().name}"'
+        deploy = ", and deploy that site" if general.standby_of else ""
+        raise ClusterError(
+            f"{other.cluster.general.name} does not name this cluster as its other site",
+            f"Add {line} to {general.other_folder}/group_data/all.py{deploy}. {sites.SETUP_HINT}",
+        )
+    if other.is_new and general.standby_of:
+        raise ClusterError(
+            f"there is no {other.source.path}, which has the database's passwords",
+            "Deploy the first site, or copy its secrets file there.",
+        )
+    return other
+
+
+def _resolved(directory: Path, given: str) -> Path:
+    path = (directory / Path(given.strip()).expanduser()).resolve()
+    return path.parent if path.name == "inventory.py" else path
+
+
+@cache
+def _read(directory: Path) -> Folder:
+    # This import replaces Python's threads, which only a run of pyinfra expects.
+    from pyinfra_cli.inventory import make_inventory_from_files
+
+    file = directory / "inventory.py"
+    if not file.is_file():
+        raise ClusterError(f"there is no {file}", "Name the folder of the other site.")
+    user_files.check(file)
+    inventory = make_inventory_from_files(str(file), cwd=str(directory))
+    cluster, data = inventories.cluster_of(inventory), next(iter(inventory)).data.dict()
+    source = secret_store.source({}, data, directory)
+    if source.command or source.path.exists():
+        return Folder(cluster, source, secret_store.read(source), is_new=False)
+    ca = new_ca(cluster.general.name, cluster.tls.ca_days, utc_now())
+    return Folder(cluster, source, secrets.generate(ca, ()), is_new=True)

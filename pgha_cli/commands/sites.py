@@ -1,0 +1,42 @@
+"""Change which of two sites accepts writes."""
+
+import click
+
+from pgha_cli.command_line import Command, options, pgha, run
+
+
+class Group(click.Group):
+    heading = "Operate"
+    command_class = Command
+
+
+@pgha.group(cls=Group)
+def site() -> None:
+    """Make this site the one that accepts writes.
+
+    \b
+        pgha site switch
+        pgha site promote
+    """
+
+
+@site.command()
+def switch() -> None:
+    """Change to this site as planned. No write is lost, and the other site follows.
+
+    \b
+        pgha -c lyon site switch
+    """
+    run("day2/site_switch.py")
+
+
+@site.command()
+@click.option("--preview", is_flag=True, help="Only say what would be lost.")
+@options("confirm")
+def promote(preview: bool, confirm: str | None) -> None:
+    """Change to this site because the other one is lost. It says how many writes are lost.
+
+    \b
+        pgha -c lyon site promote
+    """
+    run("day2/site_promote.py", {"confirm": confirm}, *["--dry"] * preview)

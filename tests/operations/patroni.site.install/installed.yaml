@@ -1,0 +1,4 @@
+cluster: {cluster_standby: ../lyon}
+facts:
+  FilesAndUnits: {paths: desired}
+noop: already installed

@@ -1,0 +1,3 @@
+facts:
+  FilesAndUnits: {paths: none}
+noop: there is no other site
