@@ -121,6 +121,32 @@ def test_an_alert_fires_before_one_port_of_haproxy_is_full(tmp_path: Path) -> No
     assert run(tmp_path, QUIET | sessions, {"1d": ["HaproxyAlmostFull"]}) == ""
 
 
+FOLLOWING = {
+    'patroni_primary{cluster="pgha", host="node1"}': (0, 0),
+    'patroni_standby_leader{cluster="pgha", host="node1"}': (1, 1),
+    'patroni_quorum_standby{cluster="pgha", host="node1"}': (0, 0),
+    'patroni_sync_standby{cluster="pgha", host="node1"}': (0, 0),
+    'haproxy_backend_active_servers{host="haproxy", proxy="primary_now"}': (0, 0),
+    'haproxy_backend_active_servers{host="haproxy", proxy="other_site"}': (1, 1),
+}
+
+
+@pytest.mark.parametrize(
+    ("changes", "alerts"),
+    [
+        ({}, []),
+        ({"lag_seconds": 90}, ["SiteLags"]),
+        ({"lag_bytes": 1 << 30}, ["SiteLags"]),
+        ({"other_up": 0, "writers": 0}, ["NoSiteWrites", "OtherSiteDown"]),
+        ({"writers": 2}, ["BothSitesWrite"]),
+    ],
+)
+def test_a_following_site_has_only_the_alerts_of_sites(changes, alerts, tmp_path: Path) -> None:
+    metrics = {"lag_seconds": 1, "lag_bytes": 100, "other_up": 1, "writers": 1} | changes
+    series = {f'pgha_site_{name}{{cluster="pgha"}}': (n, n) for name, n in metrics.items()}
+    assert run(tmp_path, {**FOLLOWING, **series}, {"1d": alerts}) == ""
+
+
 # Ten days of the backup check: its labels, and metrics that grow with the time.
 CHECK = 'cluster="pgha", host="pgbackrest", stanza="pgha", check="archive"'
 RUNS, STOPPED = (0, 864000), (0, 0)

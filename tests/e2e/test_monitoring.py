@@ -38,6 +38,7 @@ def test_every_metric_of_the_alerts_exists(monitored: None, cluster: None) -> No
     rules = server.alerts(cluster_with())
     prefixes = "up|node|patroni|pg|pgbouncer|haproxy|etcd|pgha"
     needed = set(re.findall(rf"\b(?:up|(?:{prefixes})_\w+)\b(?=[\s{{\[)/])", rules))
+    needed = {name for name in needed if not name.startswith("pgha_site_")}  # this has one site
     assert len(needed) > 25
 
     def missing() -> set[str]:
