@@ -8,6 +8,9 @@ from typing import Literal
 from pgha.extensions import KNOWN
 from pgha.metrics import EXPORTERS
 
+# A command that prints Patroni's interpreter, which has PyYAML. The system's own may be older.
+PATRONI_PYTHON = 'grep -om1 "/usr/bin/python[0-9.]*" /usr/bin/patroni'
+
 
 class UnsupportedPlatform(Exception):
     """The host runs an unsupported operating system."""
@@ -86,11 +89,6 @@ class Platform:
     @property
     def patroni_config(self) -> str:
         return f"/etc/patroni/{'config' if self.is_debian else 'patroni'}.yml"
-
-    @property
-    def patroni_python(self) -> str:
-        """Return the interpreter that Patroni's package needs, and so has PyYAML."""
-        return "/usr/bin/python3" if self.is_debian else "/usr/bin/python3.12"
 
     @property
     def postgresql_bin(self) -> str:

@@ -12,6 +12,7 @@ from pgha import early_failover
 from pgha.cluster import Node
 from pgha.early_failover import fence
 from pgha.errors import ClusterError
+from pgha.platforms import PATRONI_PYTHON
 
 UNIT = "pgha-early-failover.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
@@ -47,7 +48,7 @@ def _desired_files(node: Node) -> list[File]:
     unit = files.render(
         "patroni/pgha-early-failover.service.j2",
         library=LIBRARY,
-        python=node.platform.patroni_python,
+        python=PATRONI_PYTHON,
         patroni_config=node.platform.patroni_config,
         replicas=len(node.cluster.postgres_members) - 1,
     )

@@ -11,6 +11,7 @@ from operations.util.files import File
 from pgha import site_guard
 from pgha.cluster import Node
 from pgha.errors import ClusterError
+from pgha.platforms import PATRONI_PYTHON
 from pgha.versions import Feature
 
 UNIT = "pgha-site.service"
@@ -62,7 +63,7 @@ def _program(node: Node) -> list[File]:
     script = files.render(
         "patroni/pgha-site.j2",
         library=LIBRARY,
-        python=node.platform.patroni_python,
+        python=PATRONI_PYTHON,
         patroni_config=node.platform.patroni_config,
     )
     return [*files.of_package(site_guard, LIBRARY), File(PROGRAM, script, mode="755")]
