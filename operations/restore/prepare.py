@@ -145,7 +145,8 @@ def new_plan(
     recovery_target = parse_target(target)
     backups, archive = read_repository(source, recovery_target)
     _refuse_earlier_database(cluster, source, backups)
-    _require_main_repository(cluster)
+    is_other = _is_other_database(cluster, backups["system"], hosts)
+    _require_main_repository(cluster, creates_stanza=is_other and not source.config)
     path = find_path(recovery_target, backups["backups"], archive, backups["now"])
     path = skip_tablespaces(path, read_tablespaces(source, path))
     needed_mib = _require_space(cluster, path, hosts)
@@ -161,7 +162,7 @@ def new_plan(
         highest=max([archive.newest_timeline, *(d["timeline"] for d in directories)]),
         repository=source.number,
         origin=source.stanza if source.config else "",
-        is_other_database=_is_other_database(cluster, backups["system"], hosts),
+        is_other_database=is_other,
     )
     backup = path.backups[0]
     older = f", or one of {len(path.backups) - 1} older backups" if len(path.backups) > 1 else ""
@@ -193,10 +194,13 @@ def _refuse_earlier_database(cluster: Cluster, source: BackupSource, backups: Re
         )
 
 
-def _require_main_repository(cluster: Cluster) -> None:
-    """Refuse a restore from any repository if the restored database cannot be backed up."""
+def _require_main_repository(cluster: Cluster, creates_stanza: bool) -> None:
+    """Refuse a restore from any repository if the restored database cannot be backed up.
+
+    + creates_stanza: the restore replaces the empty cluster on new hosts, which has none
+    """
     main = own_repository(cluster, MAIN).read(RestorableBackups)
-    if main is None or not main["stanza"]:
+    if main is None or not (main["stanza"] or creates_stanza):
         problem = "has no stanza" if main else "could not be read"
         raise ClusterError(
             f"repository {MAIN} {problem}, and the restored database is backed up there first",
