@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 KEY, STANDBY = "pgha_site", "standby_cluster"
-# A request that was not granted in this time never will be, since nobody waits for it any more.
+# A request that was not granted in this time never will be, since its command has given up.
 REQUEST_SECONDS = 30.0
 # How long a promotion by command needs no answer of the other site.
 PROMOTION_SECONDS = 120.0
