@@ -10,7 +10,6 @@ from dataclasses import replace
 from itertools import product
 from typing import Any
 
-from pgha import record
 from pgha.cluster import ARCHIVE_GET, Cluster
 from pgha.errors import ClusterError
 from pgha.inventory import slot_name
@@ -21,7 +20,7 @@ from pgha.site_guard.protocol import KEY
 SLOT = "pgha_site"
 # They are stored in the database, and so are those of all roles.
 SHARED_PASSWORDS = ("superuser", "replication", "rewind")
-SHARED_SETTINGS = ("postgresql_version", "postgresql_roles", "postgresql_databases")
+SHARED_SETTINGS = ("version", "roles", "databases")
 SETUP_HINT = 'See "Add a second site" in docs/sites.md.'
 
 
@@ -48,12 +47,12 @@ def link(cluster: Cluster, other: Cluster, other_ca: str) -> Cluster:
     return replace(cluster, other=other, other_ca=other_ca)
 
 
-def differences(cluster: Cluster) -> list[str]:
+def differences(cluster: Layout) -> list[str]:
     """Return the settings that differ between the sites, although they describe one database."""
-    assert isinstance(cluster.other, Cluster)  # noqa: S101
-    own, theirs = record.settings(cluster), record.settings(cluster.other)
-    names = [name for name in SHARED_SETTINGS if own[name] != theirs[name]]
-    is_same_wal = cluster.has_logical_replication == cluster.other.has_logical_replication
+    other = cluster.other or cluster
+    own, theirs = vars(cluster.postgresql), vars(other.postgresql)
+    names = [f"postgresql_{name}" for name in SHARED_SETTINGS if own[name] != theirs[name]]
+    is_same_wal = cluster.has_logical_replication == other.has_logical_replication
     return names if is_same_wal else [*names, "postgresql_parameters.wal_level"]
 
 
