@@ -9,7 +9,7 @@ from pgha.site_guard.lag import Lag
 from pgha.site_guard.protocol import Site
 from pgha.wal import format_size
 
-# Bytes say little: each closed WAL segment is 16 MiB on its way.
+# The limit is in seconds, because every WAL switch adds up to 16 MiB of lag for a moment.
 MAX_LAG_SECONDS = 10
 CHECK_HINT = "Look at `pgha check` at both sites."
 
@@ -77,10 +77,10 @@ def require_lost(other: Site) -> None:
 def loss(own: Site, lag: Lag, now: float) -> list[str]:
     """Return what a promotion of this site loses, from the last known state."""
     if not own.follows:
-        return ["This site was the one that writes. If the other one has been promoted since, it"
-                " loses all its writes."]  # fmt: skip
+        return ["This site had the primary. If the other site has been promoted since then, the"
+                " writes that it has accepted are lost."]  # fmt: skip
     if not lag.seen:
-        return ["It is unknown how many writes are lost: this host has never seen the other site."]
+        return ["The loss is unknown: this host has never reached the other site's primary."]
     seen = f"{datetime.fromtimestamp(lag.seen, UTC):%F %T} UTC, {now - lag.seen:.0f} s ago"
     lost = (
         f"Its last {max(lag.seconds, 1):.0f} s of writes are lost ({format_size(lag.bytes)} of WAL)"

@@ -50,7 +50,7 @@ def require_sites(cluster: Cluster) -> Sites:
         return found
     raise ClusterError(
         f"Patroni answers on no database host of {cluster.general.name}",
-        "Run this in the folder of the site that shall accept writes, and see `pgha check` there.",
+        "Run this in the folder of the site that should accept writes, and see `pgha check` there.",
     )
 
 
