@@ -35,8 +35,9 @@ def read_sites(cluster: Cluster) -> Sites | None:
         found = read_if_up(BothSites, member.name, fresh=True) if member.name in active else None
         if found and found.own.config:
             leader = found.own.leader.name if found.own.leader else member.name
-            is_other = leader != member.name and leader in active
-            return read_if_up(BothSites, leader, fresh=True) or found if is_other else found
+            if leader == member.name or leader not in active:
+                return found
+            return read_if_up(BothSites, leader, fresh=True) or found
     return None
 
 
