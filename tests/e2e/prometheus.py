@@ -12,10 +12,10 @@ READY = f"until promtool check ready --url={PROMETHEUS} >/dev/null 2>&1; do slee
 ALERTMANAGER = f"http://127.0.0.1:{ALERTMANAGER_PORT}"
 
 
-def query(expression: str) -> list[tuple[dict[str, str], float]]:
+def query(expression: str, host: str = HOST) -> list[tuple[dict[str, str], float]]:
     """Return the labels and the value of each result."""
     command = f'{READY}; promtool query instant --format json {PROMETHEUS} "$(cat)"'
-    answer = bed.on(HOST, command, stdin=expression)
+    answer = bed.on(host, command, stdin=expression)
     return [(result["metric"], float(result["value"][1])) for result in json.loads(answer)]
 
 

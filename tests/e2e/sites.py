@@ -4,6 +4,7 @@ import json
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 import psycopg
@@ -55,6 +56,15 @@ class Site(Folder):
                 return {m["name"]: (m["role"], m["state"]) for m in json.loads(answer)["members"]}
         return {}
 
+    def config(self) -> str:
+        """Return the dynamic configuration as JSON, or "" if the first member does not answer."""
+        url = f"https://{self.addresses[0]}:8008/config"
+        return bed.on(self.nodes[0], f"{bed.CURL} --fail {url}", check=False)
+
+    def is_set_to_write(self) -> bool:
+        config = self.config()
+        return bool(config) and "standby_cluster" not in json.loads(config)
+
     def leader(self) -> str:
         return next((name for name, (role, _) in self.members().items() if "leader" in role), "")
 
@@ -68,7 +78,7 @@ class Site(Folder):
         bed.wait_until(f"{self.name} to write", lambda: self.is_in_role("leader"), deadlines.REJOIN)
 
     def wait_following(self) -> None:
-        follows = lambda: self.is_in_role("standby_leader")  # noqa: E731
+        follows = partial(self.is_in_role, "standby_leader")
         bed.wait_until(f"{self.name} to follow", follows, deadlines.REJOIN)
 
     def power(self, action: str) -> None:
@@ -94,7 +104,7 @@ def delay(site: Site, other: Site) -> None:
         bed.on(host, "cat >/etc/systemd/system/delay.service", stdin=unit)
         bed.on(host, "systemctl enable --now delay")
         route = f"ip route get {other.addresses[-1]} | grep delay"
-        bed.wait_until("the delay", lambda: bed.on(host, route, check=False), 30)  # noqa: B023
+        bed.wait_until("the delay", partial(bed.on, host, route, check=False), 30)
 
 
 @contextmanager

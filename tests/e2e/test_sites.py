@@ -10,7 +10,7 @@ import pytest
 
 from chaos import invariants
 from chaos.catalogue import CUT_POWER
-from tests.e2e import deadlines, sites, test_drivers
+from tests.e2e import deadlines, prometheus, sites, test_drivers
 from tests.e2e import testbed as bed
 from tests.e2e.documentation import printed
 from tests.e2e.sites import Site
@@ -137,18 +137,15 @@ def test_a_planned_change_loses_no_write(number: int) -> None:
     assert bed.sql(following.leader(), SLOT) == "1"
 
 
-def _config(site: Site) -> str:
-    return bed.on(site.nodes[0], f"{bed.CURL} https://{site.addresses[0]}:8008/config", check=False)
-
-
-@pytest.mark.parametrize("step", ["request", "granted", "stopped"])
+@pytest.mark.parametrize("step", ["request", "granted", "stopped", "promoted"])
 def test_a_change_continues_after_the_command_and_all_guards_are_killed(step: str) -> None:
     writing, following = ready_roles()
     old = writing.leader()
     reached = {
-        "request": lambda: '"request"' in _config(following),
-        "granted": lambda: '"granted"' in _config(writing),
+        "request": lambda: '"request"' in following.config(),
+        "granted": lambda: '"granted"' in writing.config(),
         "stopped": lambda: bed.on(old, "ls /data/pgdata/standby.signal", check=False),
+        "promoted": following.is_set_to_write,
     }[step]
     with without_loss(PARIS):
         following.kill_when(reached, "site", "switch")
@@ -162,11 +159,15 @@ def test_a_change_waits_for_a_promotion_if_the_old_primary_is_lost_in_it() -> No
     writing, following = ready_roles()
     old = writing.leader()
     with sites.load(BOTH, following):
-        following.kill_when(lambda: '"granted"' in _config(writing), "site", "switch")
+        following.kill_when(lambda: '"granted"' in writing.config(), "site", "switch")
         bed.docker("kill", bed.container(old))
         bed.wait_until("another leader", lambda: writing.leader() not in ("", old))
         assert "no site accepts writes" in following.shell("pgha check").stdout
-        following.run(f"pgha site promote --confirm {following.name}")
+        promote = ("site", "promote", "--confirm", following.name)
+        following.kill_when(following.is_set_to_write, *promote)
+        for node in following.nodes:
+            bed.on(node, "systemctl kill -s KILL pgha-site")
+        following.run(f"pgha {' '.join(promote)}")
         bed.docker("start", bed.container(old))
         assert roles() == (following, writing)
 
@@ -271,9 +272,34 @@ def test_the_writing_site_fails_over_while_the_other_one_is_down() -> None:
     assert roles() == (writing, following)
 
 
-def test_passwords_and_the_ca_are_rotated() -> None:
+def test_the_following_site_is_monitored() -> None:
     if ready_roles() != BOTH:
         PARIS.run("pgha site switch")
+    ready_roles()
+    with LYON.inventory.open("a") as inventory:
+        inventory.write("monitoring = pgbackrest\n")
+    LYON.run("pgha deploy -y")
+
+    def values(expression: str) -> list[float]:
+        return [value for _, value in prometheus.query(expression, LYON.repository)]
+
+    def alerts() -> set[str]:
+        return {labels["alertname"] for labels, _ in prometheus.query("ALERTS", LYON.repository)}
+
+    bed.wait_until("all metrics", lambda: values("min(up)") == [1], deadlines.SERVICE_BACK)
+    for name in ("follows", "other_up", "writers"):
+        assert values(f"pgha_site_{name}") == [1] * len(LYON.nodes)
+    bed.wait_until("no alert, not even a pending one", lambda: not alerts(), deadlines.REJOIN)
+    with sites.cut(LYON, PARIS, ports=[8433]), sites.held_wal(PARIS, LYON.leader()):
+        PARIS.sql("CREATE TABLE lagging AS SELECT 1")
+        bed.wait_until("an alert for the lag", lambda: "SiteLags" in alerts(), deadlines.REJOIN)
+        assert min(values("pgha_site_lag_bytes")) > 0
+    with sites.cut(LYON, PARIS):
+        bed.wait_until("an alert", lambda: "OtherSiteDown" in alerts(), deadlines.REJOIN)
+
+
+def test_passwords_and_the_ca_are_rotated() -> None:
+    assert ready_roles() == BOTH
     PARIS.run("pgha rotate passwords && pgha -c ../lyon deploy")
     LYON.run("pgha rotate ca prepare")
     assert "trusts the next CA" in LYON.refused("pgha rotate ca replace")
