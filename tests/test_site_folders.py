@@ -6,9 +6,13 @@ import pytest
 from pyinfra.api import State
 from pyinfra.context import ctx_state
 
+from operations import packages
+from operations.preflight import site
 from operations.util import other_site as folders
 from pgha import secret_store
+from pgha.cluster import Node
 from pgha.errors import ClusterError
+from pgha.platforms import Platform
 from tests.clusters import SECRETS, cluster_with
 from tests.test_sites import FIRST, OWN, SECOND
 
@@ -51,3 +55,10 @@ def test_a_folder_finds_the_other_one(tmp_path: Path, given):
 def test_a_wrong_folder_is_refused(tmp_path: Path, cluster, settings, problem):
     with pytest.raises(ClusterError, match=problem):
         folders.linked(cluster, lyon(tmp_path, settings))
+
+
+def test_an_old_patroni_is_refused_before_any_change(monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(packages, "versions", lambda *_: {"patroni": "4.0.7-3"})
+    node = Node(FIRST, FIRST.host("node1"), Platform("debian", "trixie", 18))
+    with pytest.raises(ClusterError, match=r"needs Patroni 4\.1"):
+        site.refuse_deploy(node, SECRETS, has_data=False)

@@ -19,14 +19,19 @@ UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 LIBRARY, STATE = "/usr/local/lib/pgha-site", "/var/lib/pgha-site"
 
 
-@operation("Install the guard of the sites")
-def install(node: Node) -> Commands:
-    """Write the program. Call this before Patroni's configuration names it."""
+def refuse_old_patroni(node: Node) -> None:
     if not packages.supports(node, Feature.SECOND_SITE):
         raise ClusterError(
             f"a second site needs Patroni 4.1, but {node.name} has an older version",
-            'Set packages_source = "pgdg", deploy, and run `pgha upgrade`.',
+            'Deploy with packages_source = "pgdg" and without the other site. Then run'
+            " `pgha upgrade`, and add the site again.",
         )
+
+
+@operation("Install the guard of the sites")
+def install(node: Node) -> Commands:
+    """Write the program. Call this before Patroni's configuration names it."""
+    refuse_old_patroni(node)  # a bare host had no version before this run
     yield from files.update(_program(node), "already installed")
 
 

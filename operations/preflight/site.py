@@ -4,6 +4,7 @@ from facts.network import ConnectionErrors
 from facts.patroni import PatroniConfig
 from facts.sites import BothSites
 from operations import run
+from operations.patroni.site import refuse_old_patroni
 from operations.util.reading import read
 from pgha import site_report, sites
 from pgha.cluster import Node
@@ -28,6 +29,7 @@ def refuse_deploy(node: Node, secrets: Secrets, has_data: bool) -> None:
                 'Set it again. See "Remove a site" in docs/sites.md.',
             )
         return
+    refuse_old_patroni(node)
     first = cluster.other.general.name
     if general.standby_of and (names := sites.differences(cluster)):
         raise ClusterError(
