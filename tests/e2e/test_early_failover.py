@@ -73,6 +73,23 @@ def test_replicas_release_the_lock_of_a_lost_primary(watched) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("action", ["start", "stop"], ids=["early", "after the TTL"])
+def test_an_isolated_primary_steps_down_by_itself(watched, action: str) -> None:
+    """Print for how long it answers as a primary."""
+    primary, replicas = watched
+    steps.shell(f"systemctl {action} {UNIT}")(bed.TARGET, replicas)
+    role = "cd / && runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"
+    try:
+        with partition(steps.isolate(), primary):
+            began = time.time()
+            bed.wait_until("its last answer", lambda: bed.on(primary, role, check=False) != "f")
+            print(f"it answered as a primary for {time.time() - began:.1f} s")
+            bed.wait_until("a replica", lambda: bed.on(primary, role, check=False) == "t")
+    finally:
+        steps.shell(f"systemctl start {UNIT}")(bed.TARGET, replicas)
+
+
+@pytest.mark.long
 def test_a_fence_survives_a_reboot_and_ends_when_the_primary_is_back(watched) -> None:
     (primary, (replica, *_)), began = watched, time.time()
     with partition(steps.isolate_from_one_replica, primary):
