@@ -5,7 +5,7 @@ import shlex
 from pyinfra import host
 
 from facts.as_owner import AS_OWNER
-from operations import Commands, operation
+from operations import Commands, operation, run
 from operations.pgbackrest import repositories, site
 from operations.util import files
 from operations.util.files import Directory, File
@@ -56,7 +56,7 @@ def install_timers(node: Node, secrets: Secrets) -> Commands:
 def _start_command(cluster: Cluster) -> str:
     """Return a command that starts the timers, and removes those without a schedule."""
     names, metrics = " ".join(timers(cluster)), cluster.pgbackrest.metrics_path
-    return (
+    start_timers = (
         f"{AS_OWNER}for path in {repositories.UNITS}/pgha-check@*.timer; do timer=${{path##*/}};"
         f" case ' {names} ' in *\" $timer \"*) continue;; esac;"
         ' job=${timer#*@}; systemctl disable --now "$timer" &&'
@@ -64,10 +64,20 @@ def _start_command(cluster: Cluster) -> str:
         f' as_owner rm -f {metrics}/pgha_check_"${{job%.timer}}".prom && rm -f "$path" || exit 1;'
         " done;"
         f" systemctl daemon-reload && systemctl enable {names} && systemctl restart {names}"
-        # The first results are needed before the first week is over. The deploy does not wait for
-        # them, since a large backup takes long.
-        f" && for timer in {names}; do job=${{timer#*@}}; job=${{job%.timer}};"
-        f" as_owner test -e {metrics}/pgha_check_$job.prom"
+    )
+    # The repository of an empty cluster may have no backup. The restore that follows starts them.
+    return start_timers if run.options().bootstrap else f"{start_timers} && {first_checks(cluster)}"
+
+
+def first_checks(cluster: Cluster) -> str:
+    """Return a command that starts the checks that have never run; it needs AS_OWNER.
+
+    Their results are needed before the first week is over. It does not wait for them, since a large
+    backup takes long.
+    """
+    return (
+        f"for timer in {' '.join(timers(cluster))}; do job=${{timer#*@}}; job=${{job%.timer}};"
+        f" as_owner test -e {cluster.pgbackrest.metrics_path}/pgha_check_$job.prom"
         " || systemctl start --no-block pgha-check@$job; done"
     )
 

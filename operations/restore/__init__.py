@@ -100,7 +100,7 @@ def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     """
     run.barrier("finish")
     if node.is_repository:
-        finish.repeat_archive_check()
+        finish.start_missed_checks(node=node)
     if node.is_postgres and node.name != plan.host:
         finish.finish(node=node, plan=plan)
     run.barrier("print the result")

@@ -14,6 +14,7 @@ from operations import Commands, operation, run
 from operations.patroni import dynamic_config
 from operations.patroni.members import wait_for_member
 from operations.pgbackrest import hosts as pgbackrest
+from operations.pgbackrest.restore_test import first_checks
 from operations.restore.plan import (
     STAMP,
     RestorePlan,
@@ -95,11 +96,12 @@ def _new_timeline(cluster: Cluster, plan: RestorePlan) -> int:
     return int((log or {}).get("timeline") or plan.highest + 1)
 
 
-@operation("Repeat a failed check of the archive")
-def repeat_archive_check() -> Commands:
-    """A check that was due while PostgreSQL was stopped has failed. The health checks follow."""
+@operation("Start the missed checks of the backups")
+def start_missed_checks(node: Node) -> Commands:
+    """Repeat a check that failed while PostgreSQL was stopped, and start those of new hosts."""
     unit = "pgha-check@archive.service"
     yield StringCommand(f"! systemctl -q is-failed {unit} || systemctl start {unit} || true")
+    yield StringCommand(f"{AS_OWNER}{first_checks(node.cluster)}")
 
 
 @operation("Remove the restore plan")

@@ -239,4 +239,5 @@ def test_the_cluster_is_restored_on_new_hosts_from_a_bucket_alone(
     assert run.code == 0, run.stderr[-6000:] + run.stdout[-6000:]
     assert rows() == committed
     assert {backup["database"]["repo-key"] for backup in info()["backup"]} == {1, 2}
+    bed.on("pgbackrest", "systemctl start pgha-check@{verify,restore-test}")  # waits for them
     assert bed.deploy(*setting).changes == []
