@@ -56,8 +56,12 @@ def execute(name: str, command: str) -> NoReturn:
 
 
 def as_postgres(*words: str) -> str:
-    """Return a command line that a program runs with as the user postgres."""
-    return f"cd / && exec sudo -u postgres {shlex.join(words)}"
+    """Return a command line that a program runs with as the user postgres.
+
+    On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
+    """
+    clean = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE"
+    return f"cd / && exec sudo -u postgres {clean} {shlex.join(words)}"
 
 
 def psql(cluster: Cluster, database: str, arguments: Sequence[str]) -> str:
