@@ -61,7 +61,7 @@ def configure(node: Node) -> Commands:
     drop_in = files.render("haproxy/service.conf.j2", has_selinux=has_selinux)
     desired = [
         File(LOST_PRIMARY, files.render("haproxy/lost-primary.lua.j2", **timing)),
-        File(CONFIG, content, check="haproxy -c -q -f {}"),
+        File(CONFIG, content, check="haproxy -c -f {}"),
         File(DROP_IN, drop_in),
     ]
     if has_selinux:  # it does not let systemd create the mount point

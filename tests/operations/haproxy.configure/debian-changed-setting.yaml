@@ -7,7 +7,7 @@ facts:
     but: {/etc/haproxy/haproxy.cfg: changed}
     units: {haproxy.service: running}
 commands:
-- command: write /etc/haproxy/haproxy.cfg root:root 644 if haproxy -c -q -f {} && systemctl daemon-reload && systemctl reload haproxy.service
+- command: write /etc/haproxy/haproxy.cfg root:root 644 if haproxy -c -f {} && systemctl daemon-reload && systemctl reload haproxy.service
   stdin_has:
   - |
     bind :6000 maxconn 4000

@@ -7,4 +7,4 @@ facts:
     but: {/etc/haproxy/haproxy.cfg: changed}
     units: {haproxy.service: running}
 commands:
-- write /etc/haproxy/haproxy.cfg root:root 644 if haproxy -c -q -f {} && systemctl daemon-reload && systemctl reload haproxy.service
+- write /etc/haproxy/haproxy.cfg root:root 644 if haproxy -c -f {} && systemctl daemon-reload && systemctl reload haproxy.service
