@@ -89,8 +89,6 @@ test-lifecycle: export PGHA_TESTBED = pgha-test
 test-lifecycle: .venv/ready  ## grow a cluster from one host to five, shrink it and destroy it (40 minutes)
 	$(call on_containers,--exitfirst $(LIFECYCLE_TESTS))
 
-# Sites need Patroni 4.1. The test hosts of Debian 13 have 4.0.
-test-sites: export PGHA_BASE ?= forky
 test-sites: export PGHA_NODES = 6
 test-sites: export PGHA_TESTBED = pgha-test
 test-sites: .venv/ready  ## add a second site, change between both, and lose one (an hour)
