@@ -3,12 +3,14 @@
     python3 -m site_guard PATRONI_CONFIG COMMAND
 
 + run: watch both sites, and take the steps of the protocol
-+ allow: Patroni's pre_promote; the exit status says whether this member may be promoted
++ allow: Patroni's pre_promote; it succeeds when this member may be promoted
 + status: print both sites and the lag as JSON
 + request, promote: start a planned change to this site, or promote it at once
 """
 
 import json
+import os
+import signal
 import sys
 import time
 from contextlib import suppress
@@ -47,7 +49,7 @@ class Guard:
     def look(self) -> None:
         """Read both sites: the follower last, or it would seem to lag."""
         patroni = self.patroni
-        before = Site(self.own.config or patroni.get(patroni.address, "/config"))
+        before = Site(self.own.config or patroni.config())
         if not before.follows:
             self.own, self.own_leader = patroni.site(patroni.members, self.own_leader)
         known = "" if before.time("request") else self.other_leader  # a change needs all members
@@ -95,13 +97,25 @@ class Guard:
         )
 
     def allow(self) -> None:
-        ttl = self.patroni.get(self.patroni.address, "/config").get("ttl", 0)
+        """Wait until this member may be promoted, or its site follows."""
+        ttl = self.patroni.config().get("ttl", 0)
         with suppress(FileNotFoundError):
             if abs(time.time() - HAD_PRIMARY.stat().st_mtime) < FAILOVER_TTLS * ttl:
                 return
-        self.look()
-        if refusal := protocol.refusal(self.own, self.other, time.time()):
-            sys.exit(f"ERROR: not promoting this member: {refusal}")
+        logged = ""
+        while not Site(self.patroni.config()).follows:
+            self.look()
+            refusal = protocol.refusal(self.own, self.other, time.time())
+            if not refusal:
+                return
+            if refusal != logged:
+                print(f"WARNING: not promoting this member yet: {refusal}")
+                logged = refusal
+            time.sleep(LEADER_SECONDS)
+        # Patroni would keep this failure until the next change of site, and release the lock then.
+        # Another member would be promoted, which has no copies of the logical slots.
+        os.kill(os.getppid(), signal.SIGTERM)
+        sys.exit("restarting Patroni: this site follows the other one")
 
     def status(self) -> None:
         self.look()

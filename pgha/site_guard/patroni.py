@@ -40,6 +40,10 @@ class Patroni:
         except (OSError, HTTPException, ValueError):
             return {}
 
+    def config(self) -> dict[str, Any]:
+        """Return the dynamic configuration that this member has, or {}."""
+        return self.get(self.address, "/config")
+
     def site(self, addresses: list[str], leader: str = "") -> tuple[Site, str]:
         """Return a site, and the address of its leader or "".
 

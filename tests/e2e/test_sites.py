@@ -46,15 +46,17 @@ def roles() -> tuple[Site, Site]:
 
 
 def ready_roles() -> tuple[Site, Site]:
-    """Also wait until the follower has a copy of the logical slot, which needs a subscriber."""
+    """Also wait for the copies of the logical slot, which need a subscriber."""
     writing, following = roles()
 
     def is_copied() -> bool:
         read = "SELECT count(*) FROM pg_logical_slot_get_changes('feed', NULL, NULL)"
         bed.sql(writing.leader(), f"\\c app\nSELECT pg_log_standby_snapshot(); {read}")
-        return bed.sql(following.leader(), f"{SLOT} AND synced") == "1"
+        replicas = [node for node in writing.nodes if node != writing.leader()]
+        nodes = (following.leader(), *replicas)
+        return all(bed.sql(node, f"{SLOT} AND synced") == "1" for node in nodes)
 
-    bed.wait_until("a copy of the slot", is_copied)
+    bed.wait_until("copies of the slot", is_copied)
     lag = "grep -x 'pgha_site_lag_seconds 0' /var/lib/pgha-site/metrics.prom"
     bed.wait_until("no lag", lambda: bed.on(following.leader(), lag, check=False))
     return writing, following
@@ -231,6 +233,7 @@ def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> 
         with sites.cut(left, lost):  # the hosts return before the network does
             lost.power("start")
             bed.wait_until("a refusal", lambda: lost.logged("has not confirmed", commanded))
+        lost.wait_following()
         assert roles() == (left, lost)
     assert lost.logged("running pg_rewind", began)
     assert lost.sql("SELECT count(*) FROM visits") == left.sql("SELECT count(*) FROM visits")
@@ -238,7 +241,7 @@ def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> 
 
 def test_a_site_that_was_only_cut_off_stops_writing_when_it_is_back() -> None:
     old, new = ready_roles()
-    primary, login = old.leader(), old.login()
+    primary, login, leader = old.leader(), old.login(), new.leader()
     with sites.cut(new, old):
         new.run(f"pgha site promote --confirm {new.name}")
         assert sites.accepts_writes(login, primary)
@@ -246,10 +249,12 @@ def test_a_site_that_was_only_cut_off_stops_writing_when_it_is_back() -> None:
     bed.wait_until("the end of its writes", lambda: not sites.accepts_writes(login, primary))
     print(f"it accepted connections for writes for {time.time() - back:.1f} s more")
     assert roles() == (new, old)
+    # It was the lost site of the last test, and Patroni must not remember the refusal.
+    assert (new.leader(), bed.sql(leader, SLOT)) == (leader, "1")
 
 
 def test_the_follower_finds_the_next_primary_when_a_host_is_lost() -> None:
-    writing, following = roles()
+    writing, following = ready_roles()
     old = writing.leader()
     CUT_POWER(bed.TARGET, [old])
     began, streams = time.time(), "SELECT sender_host FROM pg_stat_wal_receiver"
@@ -261,7 +266,7 @@ def test_the_follower_finds_the_next_primary_when_a_host_is_lost() -> None:
 
 
 def test_the_writing_site_fails_over_while_the_other_one_is_down() -> None:
-    writing, following = roles()
+    writing, following = ready_roles()
     old = writing.leader()
     with sites.cut(following, writing):
         bed.on(old, "systemctl stop patroni")
