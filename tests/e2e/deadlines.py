@@ -10,5 +10,6 @@ INSTALL = 600
 SERVICE_BACK = 120
 FAILOVER = 120  # patroni_ttl is 20 s; the rest is for a slow machine
 REJOIN = 300
+FAR_REWIND = 900  # pg_rewind on three members, through the slow link between two sites
 ARCHIVED = 120
 ALERT = 900  # some rules wait five minutes before their alert fires

@@ -79,7 +79,7 @@ class Site(Folder):
 
     def wait_following(self) -> None:
         follows = partial(self.is_in_role, "standby_leader")
-        bed.wait_until(f"{self.name} to follow", follows, deadlines.REJOIN)
+        bed.wait_until(f"{self.name} to follow", follows, deadlines.FAR_REWIND)
 
     def power(self, action: str) -> None:
         bed.docker(action, *map(bed.container, self.hosts))
