@@ -22,13 +22,14 @@ from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT, UNIT, wait_fo
 from operations.util.errors import refuse_or_skip
 from operations.util.reading import read, read_if_up
 from operations.util.screen import say
-from operations.util.wait import Seen, look_at, wait_until
+from operations.util.wait import Seen, look_at, retry, wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.logs import Cause
 from pgha.patroni_config import dynamic_configuration, merge
 from pgha.platforms import Platform
 from pgha.safety import PatroniMember, leader, next_restart, switchover_candidate
+from pgha.site_guard.protocol import KEY, Site
 
 # Patroni reloads in its next loop, and looks for pending restarts a second later.
 FLAGGED_SECONDS = 60.0
@@ -86,6 +87,9 @@ def wait_applied(node: Node) -> Commands:
         now = read_applied(node)
         return now is not None and (now["flagged"] or not now["waiting"])
 
+    if node.cluster.other and state.is_executing and _has_other_sites_copy(node):
+        touch = patronictl(node.platform, f"edit-config -q --force -s {KEY}.saved=$(date +%s)")
+        yield retry(touch, tries=10)  # other members may do the same
     wait_for_member(node, "Patroni to apply the configuration", is_applied)
     if applied is None or applied["flagged"] or not applied["waiting"]:
         host.noop(f"{node.name} has applied the configuration")
@@ -100,6 +104,16 @@ def wait_applied(node: Node) -> Commands:
         "Patroni to report a pending restart", is_flagged, FLAGGED_SECONDS, LOOK_HINT,
         look=look_at(UNIT),
     )  # fmt: skip
+
+
+def _has_other_sites_copy(node: Node) -> bool:
+    """Return whether pg_rewind has copied the other site's patroni.dynamic.json to this member.
+
+    Patroni writes this file again only when the configuration changes.
+    """
+    applied = read_applied(node)
+    others = Site(applied["configuration"] if applied else {}).settings.get("members", [])
+    return f"{node.host.address}:{node.cluster.patroni.rest_port}" in others
 
 
 @operation("Restart members with pending restarts")
