@@ -14,10 +14,12 @@ from pgha.cluster import Node
 def deploy(node: Node) -> None:
     """Export this host's metrics; on a host of the group monitoring, collect those of all hosts."""
     exporters.remove_unused(node=node)
+    # A site that follows cannot create the role itself.
+    sites = filter(None, (node.cluster, node.cluster.other))
+    if node.is_postgres and any(each.monitors for each in sites):
+        exporters.create_role(node=node)
     if not node.cluster.monitors:
         return
-    if node.is_postgres:
-        exporters.create_role(node=node)
     if node.is_postgres and node.cluster.other:
         site.export_metrics(node=node)
     for exporter in host.loop(list(metrics.EXPORTERS)):

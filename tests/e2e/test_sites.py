@@ -283,7 +283,7 @@ def test_the_following_site_is_monitored() -> None:
     ready_roles()
     with LYON.inventory.open("a") as inventory:
         inventory.write("monitoring = pgbackrest\n")
-    LYON.run("pgha deploy -y")
+    PARIS.run("pgha deploy -y && pgha -c ../lyon deploy -y")
 
     def values(expression: str) -> list[float]:
         return [value for _, value in prometheus.query(expression, LYON.repository)]
@@ -291,9 +291,8 @@ def test_the_following_site_is_monitored() -> None:
     def alerts() -> set[str]:
         return {labels["alertname"] for labels, _ in prometheus.query("ALERTS", LYON.repository)}
 
-    bed.wait_until("all metrics", lambda: values("min(up)") == [1], deadlines.SERVICE_BACK)
-    for name in ("follows", "other_up", "writers"):
-        assert values(f"pgha_site_{name}") == [1] * len(LYON.nodes)
+    all_well = "pg_up or pgha_site_follows * pgha_site_other_up * pgha_site_writers"
+    bed.wait_until("all metrics", lambda: values(all_well) == [1] * 2 * len(LYON.nodes))
     bed.wait_until("no alert, not even a pending one", lambda: not alerts(), deadlines.REJOIN)
     with sites.cut(LYON, PARIS, ports=[8433]), sites.held_wal(PARIS, LYON.leader()):
         PARIS.sql("CREATE TABLE lagging AS SELECT 1")
