@@ -312,6 +312,7 @@ def test_passwords_and_the_ca_are_rotated() -> None:
     LYON.run("pgha site switch")
     ready_roles()
     for site in BOTH:
+        site.run("pgha backup full")  # as the page says: both sites have been lost
         assert "lyon accepts writes, paris follows" in site.run("pgha check")
 
 
