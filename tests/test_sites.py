@@ -1,5 +1,6 @@
 """What two sites share, and what they must not."""
 
+import os
 import subprocess
 from dataclasses import replace
 from pathlib import Path
@@ -87,18 +88,36 @@ def test_haproxy_forwards_only_without_a_primary_of_its_own():
     assert "ca-file /etc/pgha/sites.crt" in config["listen other_site"][-1]
 
 
-@pytest.mark.parametrize(("slot", "pushes"), [("pgha_site", True), ("node2", False)])
-def test_only_the_leader_of_a_following_site_archives(tmp_path: Path, slot, pushes):
+def archived(tmp_path: Path, slot: str = "pgha_site") -> str:
+    """Run archive_command at a following site, and return the arguments of pgBackRest."""
     case = {"cluster": {"cluster_standby": "../lyon"}, "facts": BARE}
     script = harness.run(hosts.configure_database_host, case).files[ARCHIVE_PUSH]
     (tmp_path / "push").write_text(script.replace("/run/postgresql", str(tmp_path)))
     (tmp_path / "standby.signal").touch()
     (tmp_path / "postgresql.conf").write_text(f"primary_slot_name = '{slot}'\n")
-    (tmp_path / "pgbackrest").write_text("#!/bin/sh\ntouch pushed\n")
+    (tmp_path / "pushed").write_text("")
+    (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$@" >>pushed\n')
     (tmp_path / "pgbackrest").chmod(0o755)
     environment = {"PATH": f"{tmp_path}:/usr/bin:/bin"}
     subprocess.run(["sh", "push", "pg_wal/1"], cwd=tmp_path, env=environment, check=True)
-    assert (tmp_path / "pushed").exists() == pushes
+    return (tmp_path / "pushed").read_text()
+
+
+@pytest.mark.parametrize(("slot", "pushes"), [("pgha_site", True), ("node2", False)])
+def test_only_the_leader_of_a_following_site_archives(tmp_path: Path, slot, pushes):
+    assert bool(archived(tmp_path, slot)) == pushes
+
+
+def test_the_leader_archives_what_pg_rewind_has_copied(tmp_path: Path):
+    copied, start = "0000000D0000000000000020", tmp_path / "postmaster.opts"
+    (tmp_path / "pg_wal" / "archive_status").mkdir(parents=True)
+    start.touch()
+    os.utime(start, (0, 0))
+    archived(tmp_path)
+    (tmp_path / "pg_wal" / "archive_status" / f"{copied}.done").touch()
+    assert copied not in archived(tmp_path)
+    start.touch()
+    assert copied in archived(tmp_path)
 
 
 def trusting(role, ca, **options):

@@ -172,6 +172,8 @@ def test_a_change_waits_for_a_promotion_if_the_old_primary_is_lost_in_it() -> No
         following.run(f"pgha {' '.join(promote)}")
         bed.docker("start", bed.container(old))
         assert roles() == (following, writing)
+    following.sql("SELECT pg_switch_wal()")
+    bed.wait_until("the WAL of pg_rewind", lambda: "no gap" in writing.shell("pgha check").stdout)
 
 
 def test_drivers_find_the_site_that_writes() -> None:
@@ -312,7 +314,6 @@ def test_passwords_and_the_ca_are_rotated() -> None:
     LYON.run("pgha site switch")
     ready_roles()
     for site in BOTH:
-        site.run("pgha backup full")  # as the page says: both sites have been lost
         assert "lyon accepts writes, paris follows" in site.run("pgha check")
 
 
