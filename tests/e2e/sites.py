@@ -77,9 +77,9 @@ class Site(Folder):
     def wait_writing(self) -> None:
         bed.wait_until(f"{self.name} to write", lambda: self.is_in_role("leader"), deadlines.REJOIN)
 
-    def wait_following(self) -> None:
+    def wait_following(self, seconds: float) -> None:
         follows = partial(self.is_in_role, "standby_leader")
-        bed.wait_until(f"{self.name} to follow", follows, deadlines.FAR_REWIND)
+        bed.wait_until(f"{self.name} to follow", follows, seconds)
 
     def power(self, action: str) -> None:
         bed.docker(action, *map(bed.container, self.hosts))

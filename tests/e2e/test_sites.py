@@ -35,13 +35,13 @@ def follow_page(text: str) -> str:
     return PARIS.run(f"cd ..\n{printed('sites', text).replace(' deploy', ' deploy -y')}")
 
 
-def roles() -> tuple[Site, Site]:
+def roles(seconds: float = deadlines.REJOIN) -> tuple[Site, Site]:
     """Wait for two healthy sites; return the one that writes, and the one that follows."""
     writing = bed.wait_until(
         "a site that writes", lambda: [site for site in BOTH if site.is_in_role("leader")]
     )[0]
     following = LYON if writing is PARIS else PARIS
-    following.wait_following()
+    following.wait_following(seconds)
     return writing, following
 
 
@@ -171,7 +171,7 @@ def test_a_change_waits_for_a_promotion_if_the_old_primary_is_lost_in_it() -> No
             bed.on(node, "systemctl kill -s KILL pgha-site")
         following.run(f"pgha {' '.join(promote)}")
         bed.docker("start", bed.container(old))
-        assert roles() == (following, writing)
+        assert roles(deadlines.FAR_REWIND) == (following, writing)
     following.sql("SELECT pg_switch_wal()")
     bed.wait_until("the WAL of pg_rewind", lambda: "no gap" in writing.shell("pgha check").stdout)
 
@@ -235,8 +235,7 @@ def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> 
         with sites.cut(left, lost):  # the hosts return before the network does
             lost.power("start")
             bed.wait_until("a refusal", lambda: lost.logged("has not confirmed", commanded))
-        lost.wait_following()
-        assert roles() == (left, lost)
+        assert roles(deadlines.FAR_REWIND) == (left, lost)
     assert lost.logged("running pg_rewind", began)
     assert lost.sql("SELECT count(*) FROM visits") == left.sql("SELECT count(*) FROM visits")
 
@@ -250,7 +249,7 @@ def test_a_site_that_was_only_cut_off_stops_writing_when_it_is_back() -> None:
     back = time.time()
     bed.wait_until("the end of its writes", lambda: not sites.accepts_writes(login, primary))
     print(f"it accepted connections for writes for {time.time() - back:.1f} s more")
-    assert roles() == (new, old)
+    assert roles(deadlines.FAR_REWIND) == (new, old)
     # It was the lost site of the last test, and Patroni must not remember the refusal.
     assert (new.leader(), bed.sql(leader, SLOT)) == (leader, "1")
 
