@@ -102,7 +102,7 @@ def run_trial(kind: str, random: Random) -> None:
     folder = RESULTS / f"{time.strftime('%H%M%S')}-{kind}"
     trial = control.run_trial(TESTBED, fault, random, plan, folder)
     save(Record(kind, asdict(trial)))
-    say(str(trial))
+    say(str(replace(trial, fault=kind)))
     if not trial.passed:
         raise BenchError(f"{kind} violated an invariant: {trial}", [f"see {folder}"])
 
