@@ -54,7 +54,7 @@ def without_new_libraries(
     """Return parameters that PostgreSQL can start with before new extensions are installed.
 
     + running: the current parameters
-    + settings: postgresql_parameters, whose libraries have to be installed already
+    + settings: postgresql_parameters, if their libraries have to be installed already
     """
     installed = {*split(running.get(PRELOAD, "")), *split(settings.get(PRELOAD, ""))}
     names = [name for name in split(parameters.get(PRELOAD, "")) if name in installed]

@@ -28,6 +28,7 @@ def refusal(
     live: dict[str, Any],
     case: Mapping[str, Any] = MappingProxyType({}),
     rules: Sequence[Mapping[str, Any]] = DEFAULTS["postgresql_access_rules"],
+    wanted: Mapping[str, Any] = MappingProxyType({}),
     **facts: Any,
 ) -> str:
     """Return why preflight refuses a run, or the hosts that need no further test.
@@ -35,8 +36,9 @@ def refusal(
     Reading any other fact raises KeyError.
 
     + rules: the access rules at the last deploy
+    + wanted: the settings that have changed since then
     """
-    cluster = cluster_with()
+    cluster = cluster_with(**wanted)
     here = harness.FakeHost("node1", {}, cluster, harness.Outcome())
     here.facts = facts
     node = Node(cluster, cluster.host("node1"), harness.PLATFORMS["debian"])
@@ -72,6 +74,14 @@ def test_new_parameters_start() -> None:
 def test_new_parameters_do_not_start() -> None:
     error = refusal(live(max_connections=999), TemporaryInstance={"error": "no such library"})
     assert "PostgreSQL on node1 does not start with the new parameters: no such library" in error
+
+
+def test_a_library_is_tested_later_if_this_run_installs_packages() -> None:
+    facts: dict[str, Any] = {"TemporaryInstance": STARTS, "ExistingNeeds": NOTHING}
+    library = {"postgresql_parameters": {"shared_preload_libraries": "timescaledb"}}
+    packages = {"postgresql_packages": ["postgresql-18-timescaledb"]}
+    assert refusal(live(), wanted=library, **facts) == "node1"
+    assert refusal(live(), wanted=library | packages, **facts) == ""
 
 
 def test_members_outside_the_run_are_tested_too() -> None:

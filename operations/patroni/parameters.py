@@ -39,7 +39,10 @@ def refuse_invalid(node: Node, live: Mapping[str, Any], applied: Record) -> None
     """
     old = live.get("postgresql", {}).get("parameters", {})
     complete = new_parameters(live, dynamic_configuration(node.cluster))
-    new = extensions.without_new_libraries(complete, old, node.cluster.postgresql.parameters)
+    settings = node.cluster.postgresql
+    has_new_packages = {*settings.packages} - {*applied.settings.get("postgresql_packages", ())}
+    installed = {} if has_new_packages else settings.parameters
+    new = extensions.without_new_libraries(complete, old, installed)
     if not new and _has_new_rules(node, applied):
         new = dict(old)
     if new:
