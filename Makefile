@@ -60,7 +60,7 @@ define on_containers
 endef
 
 BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,backup backup_access backup_tls backup_faults clone \
-    lost repositories restore restore_table restore_test)
+    lost repositories restore restore_subscriber restore_table restore_test)
 MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
 ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py

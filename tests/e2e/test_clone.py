@@ -14,6 +14,7 @@ import yaml
 from tests.e2e import deadlines
 from tests.e2e import testbed as bed
 from tests.e2e.test_backup import archive_wal, info
+from tests.e2e.test_databases import page
 from tests.e2e.test_restore import UNDO, fail_over, target_between_writes, writing
 from tests.testbed import control
 from tests.testbed.hosts import SUBNETS, Host, hosts, secrets_file, virtual_ip
@@ -231,6 +232,35 @@ def test_a_killed_clone_run_can_be_continued_and_undone(cluster: None, clone: No
     again = pyinfra("deploy.py", "-y", "--json", *clone_source())
     assert again.code == 0, again.stderr[-4000:]
     assert again.changes == []
+
+
+def test_jobs_of_pg_cron_do_not_run_in_a_clone(cluster: None, clone: None) -> None:
+    cron = page({"app": {}}, {"app": {"extensions": ["pg_cron"]}})
+    psql = "cd / && runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 app -c"
+
+    def on_original(sql: str) -> str:
+        return bed.on(bed.primary(), f'{psql} "{sql}"')
+
+    def schedule(table: str) -> str:
+        job = f"cron.schedule('1 second', 'INSERT INTO {table} DEFAULT VALUES')"
+        return f"CREATE TABLE {table} (at timestamptz DEFAULT now()); SELECT {job}"
+
+    bed.deploy(*clone_readers(), *cron)
+    assert pyinfra("deploy.py", "-y", *clone_source(), *cron).code == 0
+    on_original(schedule("mails"))
+    bed.wait_until("a run of the job", lambda: on_original("TABLE mails"))
+    archive_wal()
+    options = ("--data", "target=latest", *clone_source(), "--data", "confirm=copy")
+    run = pyinfra("day2/clone.py", "-y", *options, *cron)
+    assert run.code == 0, run.stderr[-6000:]
+    assert "job 1 in app" in run.stderr
+    on_clone(f'{psql} "{schedule("ticks")}"')
+    bed.wait_until("a new job to run", lambda: on_clone(f'{psql} "TABLE ticks OFFSET 2"'))
+    mails = on_clone(f'{psql} "TABLE mails"').splitlines()
+    assert mails
+    assert set(mails) <= set(on_original("TABLE mails").splitlines())
+    on_clone(f'{psql} "DROP EXTENSION pg_cron"')
+    on_original("DROP EXTENSION pg_cron; DROP TABLE mails")
 
 
 def test_a_reader_cannot_write_to_the_repository(cluster: None, clone: None) -> None:
