@@ -8,6 +8,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
+from facts.each_database import OPTIONS
 from facts.postgresql import Query
 from pgha.logs import Cause
 from pgha.privileges import Grant
@@ -64,14 +65,11 @@ SELECT json_build_object(
     'filled', json_build_array());
 """
 # A database that accepts no connections is left out, also one that was dropped only in part (-2).
-# The owner of a database controls its search_path. With it, a function of the owner could run here
-# in place of PostgreSQL's own, with the privileges of the superuser.
 _DATABASE = r"""
 SELECT EXISTS (SELECT FROM pg_database WHERE datname = '{name}'
                AND datallowconn AND datconnlimit <> -2) AS found \gset
 \if :found
 \connect {name}
-SET search_path = pg_catalog;
 WITH relation AS (
     SELECT c.oid, nspname, CASE relkind WHEN 'S' THEN 'SEQUENCES' ELSE 'TABLES' END AS kind,
            coalesce(relacl, acldefault(
@@ -132,7 +130,7 @@ class ServerObjects(Fact[ServerState | None]):
         )
         return StringCommand(
             "cd / && if test -x", QuoteString(psql), "; then printf %s", QuoteString(script),
-            "| runuser -u postgres --", QuoteString(psql), "-XAtq -v ON_ERROR_STOP=1 -p",
+            f"| {OPTIONS} runuser -u postgres --", QuoteString(psql), "-XAtq -v ON_ERROR_STOP=1 -p",
             QuoteString(str(port)), "2>/dev/null || echo null; else echo null; fi",
         )  # fmt: skip
 

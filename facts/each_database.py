@@ -10,6 +10,9 @@ from facts import Fact
 
 T = TypeVar("T")
 UNREADABLE = "unreadable"
+# The owner of a database must not replace PostgreSQL's own functions (search_path). Between an
+# upgrade of its package and ALTER EXTENSION, TimescaleDB cannot be loaded and fails every query.
+OPTIONS = "PGOPTIONS='-c search_path=pg_catalog -c timescaledb.disable_load=on'"
 
 
 class EachDatabase(Fact[list[T] | None]):
@@ -23,9 +26,8 @@ class EachDatabase(Fact[list[T] | None]):
             "cd / && sql() { printf '%s\\n' \"$1\" | runuser -u postgres --", QuoteString(psql),
             "-XAtq -v ON_ERROR_STOP=1 -p", QuoteString(str(port)), "2>/dev/null; };"
             " names=$(sql 'SELECT datname FROM pg_database WHERE datallowconn') &&"
-            """ printf '%s\\n' "$names" | while IFS= read -r name; do"""
-            # The owner of a database must not replace PostgreSQL's own functions (search_path).
-            """ PGDATABASE=$name PGOPTIONS='-c search_path=pg_catalog' sql""",
+            """ printf '%s\\n' "$names" | while IFS= read -r name; do""",
+            f"PGDATABASE=$name {OPTIONS} sql",
             QuoteString(" ".join(self.query.split())),
             "|| echo", UNREADABLE, "; done | sort -u && echo end || echo", UNREADABLE,
         )  # fmt: skip

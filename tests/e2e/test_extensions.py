@@ -9,12 +9,13 @@ from tests.e2e import deadlines
 from tests.e2e import testbed as bed
 from tests.e2e.test_databases import DATABASES, ROLES, drop_all, page
 from tests.e2e.test_restore import fail_over
+from tests.e2e.test_settings import parameters
 from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long
 
-EXTENSIONS = ["pg_stat_statements", "pgaudit", "pg_cron", "vector"]
-LIBRARIES = "pg_stat_statements,pgaudit,pg_cron"
+EXTENSIONS = ["pg_stat_statements", "pgaudit", "pg_cron", "vector", "timescaledb"]
+LIBRARIES = "timescaledb,pg_stat_statements,pgaudit,pg_cron"
 RULES = [
     {},
     {"role": "reporting", "database": "shop"},
@@ -29,27 +30,31 @@ def extensions() -> list[str]:
     return EXTENSIONS if system_of(bed.NAME).mirror else [*EXTENSIONS, "postgis"]
 
 
-def settings() -> list[str]:
+def settings(without: str = "") -> list[str]:
     """Return the options for 20 roles, 10 databases, the extensions and 10 access rules."""
+    names = [name for name in extensions() if name != without]
+    packages = [f"postgresql-{system_of(bed.NAME).postgresql_version}-timescaledb"]
     return [
-        *page(ROLES, DATABASES | {"app": {"extensions": extensions()}}),
+        *page(ROLES, DATABASES | {"app": {"extensions": names}}),
+        "--data", f"postgresql_packages={json.dumps(packages)}",
+        "--data", parameters(shared_preload_libraries="timescaledb"),
         "--data", f"postgresql_access_rules={json.dumps(RULES)}",
     ]  # fmt: skip
+
+
+def query(sql: str) -> str:
+    return bed.sql(bed.primary(), f"\\connect app\n{sql}")
 
 
 @pytest.fixture(scope="module")
 def extended(deployed: bed.Run) -> Iterator[bed.Run]:
     """The cluster with everything above; it is dropped at the end."""
     yield bed.deploy(*settings())
-    drop = "; ".join(f"DROP EXTENSION {name}" for name in extensions())
-    bed.sql(bed.primary(), f"\\connect app\n{drop};")
+    query("; ".join(f"DROP EXTENSION {name}" for name in extensions()))
     drop_all()
 
 
 def test_extensions_work_after_one_deploy(extended: bed.Run, cluster: None) -> None:
-    def query(sql: str) -> str:
-        return bed.sql(bed.primary(), f"\\connect app\n{sql}")
-
     names = query("SELECT string_agg(extname, ' ' ORDER BY extname) FROM pg_extension")
     assert set(extensions()) <= set(names.split())
     assert {bed.sql(node, "SHOW shared_preload_libraries") for node in bed.NODES} == {LIBRARIES}
@@ -75,16 +80,31 @@ def test_later_deploys_change_nothing_also_after_a_failover(
 def test_a_deploy_updates_an_extension_after_its_package(extended: bed.Run, cluster: None) -> None:
     """The old version is what a database has when its package was upgraded."""
     old = "CREATE EXTENSION pg_stat_statements VERSION '1.10'"
-    bed.sql(bed.primary(), f"\\connect app\nDROP EXTENSION pg_stat_statements;\n{old}")
+    query(f"DROP EXTENSION pg_stat_statements;\n{old}")
     run = bed.deploy(*settings())
     assert 'ALTER EXTENSION "pg_stat_statements" UPDATE' in run.stderr
     assert bed.deploy(*settings()).changes == []
 
 
+def test_a_deploy_updates_timescaledb_without_its_old_library(
+    extended: bed.Run, cluster: None
+) -> None:
+    """Each version has a library of its own, and the package contains only the newest one."""
+    new = query("SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'")
+    # The repositories have only one version, so the old one is the same under another number.
+    folder = query("SELECT setting FROM pg_config WHERE name = 'SHAREDIR'")
+    bed.on(
+        bed.primary(), f"install -m 644 /dev/null {folder}/extension/timescaledb--2.0.0--{new}.sql"
+    )
+    query("UPDATE pg_extension SET extversion = '2.0.0' WHERE extname = 'timescaledb'")
+    with pytest.raises(AssertionError, match="could not access file"):
+        query("SELECT 1")
+    assert 'ALTER EXTENSION "timescaledb" UPDATE' in bed.deploy(*settings()).stderr
+    assert query("SELECT time_bucket(10, 17)") == "10"
+
+
 def test_an_extension_that_exists_keeps_its_library(extended: bed.Run, cluster: None) -> None:
-    others = [name for name in extensions() if name != "pgaudit"]
-    databases = DATABASES | {"app": {"extensions": others}}
-    refused = bed.pyinfra("deploy.py", "-y", *page(ROLES, databases))
+    refused = bed.pyinfra("deploy.py", "-y", *settings(without="pgaudit"))
     assert refused.code == 1
     assert 'drop it first: run `DROP EXTENSION "pgaudit"` in app' in refused.stderr
     assert bed.deploy(*settings()).changes == []

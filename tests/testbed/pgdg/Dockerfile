@@ -14,7 +14,7 @@ RUN set -eu; \
     cd /srv/mirror/pgdg/pool; \
     apt-get download patroni python3-click pgbackrest libxml2-16 pgbouncer \
         postgresql-18-pgvector postgresql-18-pgaudit postgresql-18-cron postgresql-18-hypopg \
-        postgresql-18-repack; \
+        postgresql-18-repack postgresql-18-timescaledb; \
     rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 RUN set -eu; \
     cd /srv/mirror/pgdg; \
