@@ -7,12 +7,13 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
+from pgha.sql import OWN_SESSION
 
 T = TypeVar("T")
 UNREADABLE = "unreadable"
 # The owner of a database must not replace PostgreSQL's own functions (search_path). Between an
 # upgrade of its package and ALTER EXTENSION, TimescaleDB cannot be loaded and fails every query.
-OPTIONS = "PGOPTIONS='-c search_path=pg_catalog -c timescaledb.disable_load=on'"
+OPTIONS = f"PGOPTIONS='{OWN_SESSION} -c search_path=pg_catalog -c timescaledb.disable_load=on'"
 
 
 class EachDatabase(Fact[list[T] | None]):

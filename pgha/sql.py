@@ -5,6 +5,11 @@ from typing import NamedTuple
 
 # Where statements run that concern no single database.
 SHARED = "postgres"
+# For PGOPTIONS: parameters that a database has for applications must not apply to a deploy.
+OWN_SESSION = (
+    "-c role=none -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0"
+    " -c transaction_timeout=0"
+)
 
 
 class Statement(NamedTuple):

@@ -16,7 +16,7 @@ from operations.util.wait import look_at, wait_until
 from pgha.cluster import Node
 from pgha.scram import is_verifier_of, verifier
 from pgha.secrets import Secrets
-from pgha.sql import name_of
+from pgha.sql import OWN_SESSION, name_of
 
 # Keep the statements out of PostgreSQL's log, since they contain verifiers.
 LOG_NOTHING = (
@@ -87,8 +87,9 @@ def sql(node: Node, statements: Sequence[str]) -> StringCommand:
         f" RAISE 'the PostgreSQL on this host does not belong to cluster {name}'; END IF; END$$;"
     )
     return StringCommand(
-        "cd / && runuser -u postgres --", QuoteString(node.platform.psql),
-        "-XAtq -v ON_ERROR_STOP=1 -p", QuoteString(str(node.cluster.postgresql.port)),
+        f"cd / && PGOPTIONS='{OWN_SESSION}' runuser -u postgres --",
+        QuoteString(node.platform.psql), "-XAtq -v ON_ERROR_STOP=1 -p",
+        QuoteString(str(node.cluster.postgresql.port)),
         _stdin="\n".join([*LOG_NOTHING, require_cluster, *statements]),
     )  # fmt: skip
 

@@ -120,6 +120,17 @@ def test_the_owner_of_a_database_cannot_run_functions_as_superuser(
     assert bed.sql(bed.primary(), "SELECT rolsuper FROM pg_roles WHERE rolname = 'app'") == "f"
 
 
+def test_parameters_of_a_database_do_not_apply_to_a_deploy(
+    described: bed.Run, cluster: None
+) -> None:
+    archive = {"default_transaction_read_only": "on", "statement_timeout": "5ms", "role": "team1"}
+    database = {"parameters": archive, "schemas": {"old": {}}, "extensions": ["hstore"]}
+    settings = page(ROLES, DATABASES | {"team1": database})
+    assert 'team1: CREATE EXTENSION "hstore"' in bed.deploy(*settings).stderr
+    assert bed.deploy(*settings).changes == []
+    bed.deploy(*page(ROLES, DATABASES))
+
+
 def test_what_leaves_the_page_is_kept_and_reported(described: bed.Run, cluster: None) -> None:
     roles = {name: role for name, role in ROLES.items() if name != "team9"}
     databases = {name: database for name, database in DATABASES.items() if name != "team8"}
