@@ -107,25 +107,37 @@ class MonitoringRole(Query[MonitoringRoleState | None]):
 SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'exists', EXISTS (SELECT FROM pg_roles WHERE rolname = 'monitoring' AND rolcanlogin
-                      AND pg_has_role(oid, 'pg_monitor', 'member')))
+                      AND pg_has_role(oid, 'pg_monitor', 'member')
+                      AND has_database_privilege(oid, 'postgres', 'CONNECT')))
 """
 
 
-class RoleTimeouts(Query[list[str] | None]):
-    """Return the statements that exempt roles from the server's timeouts; none on a replica.
+class RoleLimits(Query[list[str] | None]):
+    """Return the statements that exempt roles from limits for everyone; none on a replica.
 
-    A timeout that a role has of its own stays. This reads the server's files, since pg_settings
-    shows the superuser's own values.
+    These are timeouts, and CONNECT on the database postgres, which hardening guides revoke from
+    PUBLIC. A timeout that a role has of its own stays. This reads the server's files, since
+    pg_settings shows the superuser's own values.
     """
 
     query = """
-SELECT coalesce(json_agg(DISTINCT format('ALTER ROLE %I SET %I = 0;', rolname, name)), '[]')
-FROM pg_roles, pg_file_settings
-WHERE NOT pg_is_in_recovery() AND rolname = ANY (string_to_array(:'roles', ','))
-AND name IN ('idle_in_transaction_session_timeout', 'idle_session_timeout', 'lock_timeout',
-             'statement_timeout', 'transaction_timeout') AND setting !~ '^0'
-AND NOT EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) own
-                WHERE setrole = pg_roles.oid AND setdatabase = 0 AND starts_with(own, name || '='))
+WITH own AS (SELECT * FROM pg_roles WHERE rolname = ANY (string_to_array(:'roles', ','))),
+shared AS (SELECT * FROM pg_database WHERE datname = 'postgres'),
+setting (role, entry) AS (
+    SELECT 0, name || '=' || setting FROM pg_file_settings
+    UNION SELECT setrole, unnest(setconfig) FROM pg_db_role_setting, shared
+    WHERE setdatabase IN (0, shared.oid))
+SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
+    SELECT format('ALTER ROLE %I SET %I = 0;', rolname, name)
+    FROM own, setting, split_part(entry, '=', 1) name
+    WHERE role = 0 AND entry !~ '=0' AND name IN ('idle_in_transaction_session_timeout',
+        'idle_session_timeout', 'lock_timeout', 'statement_timeout', 'transaction_timeout')
+    AND NOT EXISTS (SELECT FROM setting WHERE role = own.oid AND starts_with(entry, name || '='))
+    UNION SELECT format('GRANT CONNECT ON DATABASE postgres TO %I;', rolname)
+    FROM own WHERE NOT rolsuper AND NOT EXISTS (
+        SELECT FROM shared, aclexplode(datacl)
+        WHERE grantee = own.oid AND privilege_type = 'CONNECT')
+) AS statements (statement) WHERE NOT pg_is_in_recovery()
 """
 
     @override

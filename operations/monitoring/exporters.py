@@ -23,6 +23,7 @@ CREATE_ROLE = (
     f"DO 'BEGIN CREATE ROLE {ROLE}; EXCEPTION WHEN duplicate_object THEN END';",
     f"ALTER ROLE {ROLE} LOGIN PASSWORD NULL;",
     f"GRANT pg_monitor TO {ROLE};",
+    f"GRANT CONNECT ON DATABASE postgres TO {ROLE};",
 )
 
 

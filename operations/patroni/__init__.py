@@ -8,10 +8,10 @@ from operations.patroni import (
     dynamic_config,
     early_failover,
     failover_slots,
+    limits,
     members,
     parameters,
     site,
-    timeouts,
 )
 from operations.postgresql import databases
 from operations.util import selinux
@@ -39,7 +39,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     early_failover.configure(node=node)
     dynamic_config.wait_applied(node=node)
     site.start(node=node)  # it is removed only after Patroni has stopped calling it
-    timeouts.exempt_roles(node=node)
+    limits.exempt_roles(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)
     databases.apply(node=node, secrets=secrets)

@@ -10,7 +10,7 @@ from facts.ssh import SshKeys
 from facts.tls import Handshakes, ServiceCertificates
 from facts.together import Request
 from operations import packages, run
-from operations.patroni import dynamic_config, timeouts
+from operations.patroni import dynamic_config, limits
 from operations.postgresql import SYSTEM_ROLES
 from pgha.cluster import Node
 
@@ -64,7 +64,7 @@ def _of_postgresql(node: Node) -> list[Request]:
         (StoredVerifiers, {**server, "roles": SYSTEM_ROLES}),
         (PatroniCluster, rest_api),
         dynamic_config.applied_request(node),
-        timeouts.request(node),
+        limits.request(node),
     ]
     if run.first_of(cluster.postgres_members):
         requests += [

@@ -131,6 +131,24 @@ def test_parameters_of_a_database_do_not_apply_to_a_deploy(
     bed.deploy(*page(ROLES, DATABASES))
 
 
+def test_limits_of_the_database_postgres_spare_the_clusters_roles(
+    described: bed.Run, cluster: None
+) -> None:
+    timeout = "ALTER DATABASE postgres SET idle_in_transaction_session_timeout = '1s'"
+    bed.sql(bed.primary(), f"REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; {timeout}")
+    try:
+        for role in ("pgbouncer", "replicator", "rewind_user"):
+            is_allowed = f"SELECT has_database_privilege('{role}', 'postgres', 'CONNECT')"
+            assert bed.sql(bed.primary(), is_allowed) == "t", role
+        bed.deploy(*page(ROLES, DATABASES))
+        assert bed.sql(bed.primary(), "SHOW idle_in_transaction_session_timeout") == "0"
+        run = bed.pyinfra("verify.py", "-y", *page(ROLES, DATABASES))
+        assert run.code == 0, run.stdout
+    finally:
+        restore = "GRANT CONNECT ON DATABASE postgres TO PUBLIC; ALTER DATABASE postgres RESET ALL"
+        bed.sql(bed.primary(), restore)
+
+
 def test_what_leaves_the_page_is_kept_and_reported(described: bed.Run, cluster: None) -> None:
     roles = {name: role for name, role in ROLES.items() if name != "team9"}
     databases = {name: database for name, database in DATABASES.items() if name != "team8"}

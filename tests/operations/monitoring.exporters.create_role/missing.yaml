@@ -5,3 +5,4 @@ commands:
   stdin_has:
   - ALTER ROLE monitoring LOGIN PASSWORD NULL;
   - GRANT pg_monitor TO monitoring;
+  - GRANT CONNECT ON DATABASE postgres TO monitoring;

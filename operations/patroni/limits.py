@@ -1,8 +1,8 @@
-"""Timeouts for applications, which must not end the sessions of the cluster itself."""
+"""Limits for applications, which must not end or refuse the sessions of the cluster itself."""
 
 from pyinfra import host
 
-from facts.postgresql import RoleTimeouts
+from facts.postgresql import RoleLimits
 from facts.together import Request
 from operations import Commands, operation, postgresql
 from operations.pgbouncer import USER
@@ -12,7 +12,7 @@ from pgha.cluster import Node
 ROLES = [*postgresql.SYSTEM_ROLES, USER]
 
 
-@operation("Exempt the cluster's own roles from timeouts")
+@operation("Exempt the cluster's own roles from limits")
 def exempt_roles(node: Node) -> Commands:
     """Exempt the roles that copy backups, write checkpoints and replicate. Only the primary acts.
 
@@ -28,4 +28,4 @@ def exempt_roles(node: Node) -> Commands:
 
 def request(node: Node) -> Request:
     """Return the fact that `exempt_roles` reads."""
-    return RoleTimeouts, {**node.server, "roles": ROLES}
+    return RoleLimits, {**node.server, "roles": ROLES}

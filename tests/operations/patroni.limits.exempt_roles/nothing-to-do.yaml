@@ -1,3 +1,3 @@
 facts:
-  RoleTimeouts: []
+  RoleLimits: []
 noop: nothing to change
