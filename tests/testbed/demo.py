@@ -58,8 +58,8 @@ Try next:
       docker exec -it -e PGPASSWORD {proxy.container} psql \\
       "postgresql://app@{proxy.address}:5000/app{VERIFIED}"
 
-  Stop the host of the primary, now {primary}. Within 40 seconds, a replica takes over:
-    docker kill {killed}; sleep 40
+  Stop the host of the primary, now {primary}. Within 15 seconds, a replica takes over:
+    docker kill {killed}; sleep 15
     {pgha} status
 
   Start the host again. Within 30 seconds, it returns as a replica:
