@@ -188,7 +188,8 @@ def with_figures(text: str, records: Sequence[Record]) -> str:
     for line in SUMMARY.sub(lambda _: summary(records), text).splitlines():
         name = line.split("`")[1] if line.startswith("| `") else ""
         if name not in LASTING and (values := outages(records, name)):
-            figures = f"{median(values):.1f} / {max(values):.1f}<br>{len(values)} trials"
+            trials = f"{len(values)} trial{'s' if values[1:] else ''}"
+            figures = f"{median(values):.1f} / {max(values):.1f}<br>{trials}"
             line = f"{line.rsplit('|', 2)[0]}| {figures} |"
         lines.append(line)
     return "\n".join(lines) + "\n"
