@@ -253,7 +253,7 @@ def test_jobs_of_pg_cron_do_not_run_in_a_clone(cluster: None, clone: None) -> No
     options = ("--data", "target=latest", *clone_source(), "--data", "confirm=copy")
     run = pyinfra("day2/clone.py", "-y", *options, *cron)
     assert run.code == 0, run.stderr[-6000:]
-    assert "job 1 in app" in run.stderr
+    assert "job 1 in app" in run.stdout
     on_clone(f'{psql} "{schedule("ticks")}"')
     bed.wait_until("a new job to run", lambda: on_clone(f'{psql} "TABLE ticks OFFSET 2"'))
     mails = on_clone(f'{psql} "TABLE mails"').splitlines()

@@ -62,7 +62,7 @@ def test_a_restore_names_a_subscription_that_needs_a_new_copy(subscribed: None) 
     wait_received(2)
     run = restore(target)
     assert run.code == 0, run.stderr[-6000:]
-    assert "subscriptions orders in app, see docs/restore.md" in run.stderr
+    assert "subscriptions orders in app, see docs/restore.md" in run.stdout
     publish(3)
     assert wait_received(3) == ["1", "3"]
     on_cluster(f"DROP SUBSCRIPTION orders; TRUNCATE orders; {SUBSCRIBE}")  # as that page says
