@@ -155,6 +155,11 @@ def primary() -> Iterator[Sandbox]:
     )
     # Like those of pg_cron.
     made.sql("CREATE SCHEMA cron", "CREATE TABLE cron.job AS SELECT 1 AS jobid, true AS active")
+    made.sql(
+        "CREATE FUNCTION cron.fail() RETURNS trigger LANGUAGE plpgsql"
+        " AS 'BEGIN RAISE ''pg_cron can only be loaded via shared_preload_libraries''; END'",
+        "CREATE TRIGGER invalidate AFTER UPDATE ON cron.job EXECUTE FUNCTION cron.fail()",
+    )
     made.back_up("one")
     old_settings = home / "backups/one/postgresql.auto.conf"
     old_settings.write_text("archive_timeout = 30\nrecovery_target_time = '2000-01-01'\n")
