@@ -21,7 +21,7 @@ from chaos import trial
 from chaos.catalogue import Fault
 from chaos.load import LoadPlan
 from chaos.observations import ReplicaCheck
-from chaos.target import PowerAction, Target, TargetError
+from chaos.target import PowerAction, Target, TargetError, wait_until
 from chaos.trial import Trial
 from pgha import platforms
 from pgha.cluster import Cluster
@@ -200,6 +200,7 @@ def replica_checks(testbed: str, checks: list[ReplicaCheck]) -> Iterator[None]:
     collector = Thread(target=collect)
     collector.start()
     try:
+        wait_until("the first check", lambda: checks)  # the fault may also hit this host
         yield
     finally:
         stdin.close()
