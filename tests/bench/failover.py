@@ -101,7 +101,7 @@ def run_trial(kind: str, random: Random) -> None:
         fault = replace(fault, duration=ETCD_LOST_SECONDS)
     plan = control.load_plan(TESTBED, control.POOLED if is_pooled else control.RW)
     # Each failover adds a copy of the current WAL segment, and pg_rewind transfers all of them.
-    # This small load alone would stay in one segment for 40 failovers, so none would be removed.
+    # This small load alone would stay in one segment for 40 failovers, and keep all its copies.
     target = control.testbed_target(TESTBED)
     target.control.shell(target.primary(), SWITCH_WAL)
     folder = RESULTS / f"{time.strftime('%H%M%S')}-{kind}"
