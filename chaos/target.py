@@ -2,7 +2,7 @@
 
 import json
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol, TypeVar
 
@@ -85,23 +85,20 @@ class Target:
 
     def primary(self) -> str:
         """Return the running primary, or "" if there is none."""
-        primaries = [
-            name
-            for name, member in self.members().items()
-            if member["role"] == "leader" and member["state"] == "running"
-        ]
-        return primaries[0] if len(primaries) == 1 else ""
+        return _primary(self.members())
 
     def timeline(self) -> int:
         """Return the primary's timeline, or 0."""
-        return int(self.members().get(self.primary(), {}).get("timeline") or 0)
+        members = self.members()
+        return int(members.get(_primary(members), {}).get("timeline") or 0)
 
     def replication_problem(self) -> str:
         """Return why there is no primary that all other members stream from, or "".
 
         Patroni reports the state of its last loop, so PostgreSQL is queried as well.
         """
-        members, primary = self.members(), self.primary()
+        members = self.members()
+        primary = _primary(members)
         if members.keys() != set(self.names("postgres")) or not primary:
             return f"members: {', '.join(members) or 'none'}; primary: {primary or 'none'}"
         for name, member in members.items():
@@ -160,3 +157,12 @@ class Target:
         command = f"ip -o -4 address show to {self.client_address} | grep -q . && echo yes"
         proxies = self.names("haproxy")
         return next((name for name in proxies if self.output(name, command)), proxies[0])
+
+
+def _primary(members: Mapping[str, Mapping[str, Any]]) -> str:
+    primaries = [
+        name
+        for name, member in members.items()
+        if member["role"] == "leader" and member["state"] == "running"
+    ]
+    return primaries[0] if len(primaries) == 1 else ""
