@@ -3,7 +3,7 @@
 `make test-long` injects a few of them, `make test-faults` every fault twice.
 
 PGHA_SEED repeats a run with the same faults in the same order. PGHA_FAULTS=every injects every
-fault twice, PGHA_ONLY="fault fault" only these. If an invariant is violated,
+fault twice, or PGHA_ROUNDS times; PGHA_ONLY="fault fault" only these. If an invariant is violated,
 .testbed/faults keeps the clients' observations and the logs of all hosts. If PGHA_RECORDS names a
 file, the result of each fault is added to it in the format of tests/bench/results/failover.jsonl.
 """
@@ -31,6 +31,7 @@ from tests.testbed.hosts import STATE
 pytestmark = pytest.mark.long
 
 EVERY = os.environ.get("PGHA_FAULTS") == "every"
+ROUNDS = int(os.environ.get("PGHA_ROUNDS", 2))
 ONLY = os.environ.get("PGHA_ONLY", "").split()
 SEED = int(os.environ.get("PGHA_SEED", time.time()))
 RESULTS = STATE / "faults" / str(SEED)
@@ -46,7 +47,7 @@ def selected_faults() -> list[Fault]:
     members = len(bed.NODES)
     if EVERY:
         faults = catalogue.possible(members, with_slow=True)
-        return catalogue.schedule(SEED, 2 * len(faults), faults)
+        return catalogue.schedule(SEED, ROUNDS * len(faults), faults)
     return catalogue.schedule(SEED, RANDOM_FAULTS, catalogue.possible(members))
 
 
