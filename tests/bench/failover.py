@@ -34,7 +34,6 @@ FAILURE_MODES = ROOT / "docs" / "failure-modes.md"
 RESULTS = STATE / "failover"
 # The goal is about five minutes without etcd. In tests the same fault lasts a minute.
 ETCD_LOST_SECONDS = 300.0
-SWITCH_WAL = "cd / && runuser -u postgres -- psql -XAtqc 'SELECT pg_switch_wal()'"
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -100,10 +99,6 @@ def run_trial(kind: str, random: Random) -> None:
     if kind == "etcd-lost":
         fault = replace(fault, duration=ETCD_LOST_SECONDS)
     plan = control.load_plan(TESTBED, control.POOLED if is_pooled else control.RW)
-    # Each failover adds a copy of the current WAL segment, and pg_rewind transfers all of them.
-    # This small load alone would stay in one segment for 40 failovers, and keep all its copies.
-    target = control.testbed_target(TESTBED)
-    target.control.shell(target.primary(), SWITCH_WAL)
     folder = RESULTS / f"{time.strftime('%H%M%S')}-{kind}"
     trial = control.run_trial(TESTBED, fault, random, plan, folder)
     save(Record(kind, asdict(trial)))

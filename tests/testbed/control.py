@@ -39,6 +39,7 @@ PYINFRA_SECONDS = 600.0
 RW, RO, POOLED = 5000, 5001, 6432
 # The health check for reads in templates/haproxy/haproxy.cfg.j2.
 REPLICA_CHECK = "/replica?lag=64MB"
+SWITCH_WAL = "cd / && runuser -u postgres -- psql -XAtqc 'SELECT pg_switch_wal()'"
 
 # Checks all members in parallel twice a second until stdin ends.
 _CHECK_REPLICAS = """
@@ -216,6 +217,9 @@ def run_trial(testbed: str, fault: Fault, random: Random, plan: LoadPlan, folder
     """
     target, since = testbed_target(testbed), f"{datetime.now(UTC):%F %T}"
     try:
+        # Each failover adds copies of the current WAL segment, and pg_rewind transfers all of them.
+        # The small load alone would stay in one segment for 40 failovers, and keep all its copies.
+        target.control.shell(wait_until("a primary", target.primary), SWITCH_WAL)
         result, _ = trial.run(target, fault, random, plan, folder, partial(replica_checks, testbed))
     except TargetError:
         save_logs(target, since, folder)
