@@ -117,6 +117,27 @@ def test_the_primary_host_is_killed_before_it_has_archived_all_wal(intact_backup
         bed.docker("start", bed.container(lost))
 
 
+def test_a_push_that_never_ends_gives_up_the_lock_of_the_archive(cluster: None) -> None:
+    """A host that is lost during a push closes no connection. Here, the push waits for a pipe."""
+    replica = next(node for node in bed.NODES if node != bed.primary())
+    pipe, stuck = "/run/000000FF.history", "pgha-test-push"
+    push = f"{PGBACKREST} --no-archive-async archive-push {pipe}"
+    start = f"systemd-run --collect --unit {stuck} --property Restart=on-failure {push}"
+    bed.on(replica, f"mkfifo -m 644 {pipe} && {start}")
+
+    def is_locked() -> bool:
+        return bool(bed.on("pgbackrest", "ls /tmp/pgbackrest/*-archive*.lock", check=False))
+
+    try:
+        waits = f"grep -s wait_for_partner /proc/$(pgrep -nf '[-]push {pipe}')/wchan"
+        bed.wait_until("the push to wait", lambda: bed.on(replica, waits, check=False))
+        assert is_locked()
+        bed.wait_until("the end of the lock", lambda: not is_locked(), deadlines.REJOIN)
+        archive_wal()
+    finally:
+        bed.on(replica, f"systemctl stop {stuck}; rm {pipe}")
+
+
 def test_the_replica_that_a_backup_reads_is_killed(intact_backups: None) -> None:
     killed: list[str] = []
 
