@@ -85,7 +85,7 @@ def trials(probe_access: None, log: Callable[[str], None]) -> list[Trial]:
         folder = RESULTS / f"{number:02}-{fault.name}"
         trial = control.run_trial(bed.NAME, fault, random, control.load_plan(bed.NAME), folder)
         log(f"{number:2}. {trial}")
-        if RECORDS and fault.name != "etcd-lost":  # the benchmark's lasts five minutes
+        if RECORDS:
             record = Record(fault.name, asdict(trial), by="tests")
             with Path(RECORDS).open("a") as lines:
                 lines.write(json.dumps(asdict(record)) + "\n")
