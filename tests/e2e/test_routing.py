@@ -154,7 +154,9 @@ def test_no_write_reaches_a_replica_if_patroni_hangs_when_haproxy_starts(cluster
     replicas = {(node, True) for node in bed.NODES if not has_state}
     assert {session.result() for session in sessions} <= {None, ("node1", False), *replicas}
     bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
-    assert server(bed.RW) == ("node1", False)
+    # HAProxy refuses sessions until its next health check.
+    answer = bed.wait_until("a session for writes", lambda: server(bed.RW), deadlines.SERVICE_BACK)
+    assert answer == ("node1", False)
 
 
 @pytest.mark.long
