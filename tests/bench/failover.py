@@ -9,6 +9,7 @@
 Runs on its own containers (testbed pgha-bench); --keep leaves them. Every trial is added to
 results/failover.jsonl when it ends, so an interrupted run loses nothing. The figures in
 docs/failure-modes.md are generated from this file. The run stops when an invariant is violated.
+If a member has only rejoined late, the run continues, and fails at its end.
 """
 
 import argparse
@@ -22,6 +23,7 @@ from random import Random
 from chaos import archive, baseline, catalogue
 from chaos.catalogue import FAULTS, Fault
 from chaos.steps import Step, in_order, shell
+from chaos.trial import RECOVERY, Trial
 from tests.bench import failover_page
 from tests.bench.deploy import TESTBED, BenchError, attempt, run_testbed, say
 from tests.bench.failover_page import AFTER_TTL, MEASURED, Record
@@ -64,7 +66,7 @@ def parser() -> argparse.ArgumentParser:
 
 
 def measure(options: argparse.Namespace) -> None:
-    """Deploy a cluster and run the trials; raises BenchError at the first violation."""
+    """Deploy a cluster and run the trials; raises BenchError if an invariant is violated."""
     run_testbed("up")
     target = control.testbed_target(TESTBED)
     target.control.pyinfra("deploy.py", "-y", *control.probe_access(TESTBED))
@@ -72,26 +74,26 @@ def measure(options: argparse.Namespace) -> None:
     random = Random(options.seed)
     if options.no_fault:
         measure_baseline(options.no_fault * 60, random)
+    kinds: Sequence[str] = []
     if options.rounds:
         faults = catalogue.possible(len(target.names("postgres")))
-        for fault in catalogue.schedule(options.seed, options.rounds, faults):
-            run_trial(fault.name, random)
+        kinds = [fault.name for fault in catalogue.schedule(options.seed, options.rounds, faults)]
     elif options.only or not options.no_fault:
-        repeat_trials(options.only or MEASURED, options.repeats, random)
+        kinds = repeated(options.only or MEASURED, options.repeats)
+    trials = [run_trial(kind, random) for kind in kinds]
     if problems := archive.problems(target):
         raise BenchError(f"the archive is incomplete: {problems[0]}")
+    if late := [str(trial) for trial in trials if not trial.passed]:
+        raise BenchError(f"replication recovered late in {len(late)} of {len(trials)} trials", late)
 
 
-def repeat_trials(kinds: Sequence[str], times: int, random: Random) -> None:
+def repeated(kinds: Sequence[str], times: int) -> list[str]:
     """Alternate the kinds of faults; the long one runs only once."""
-    for number in range(times):
-        for kind in kinds:
-            if kind != "etcd-lost" or number == 0:
-                run_trial(kind, random)
+    return [kind for number in range(times) for kind in kinds if kind != "etcd-lost" or number == 0]
 
 
-def run_trial(kind: str, random: Random) -> None:
-    """Inject a fault and save its effect."""
+def run_trial(kind: str, random: Random) -> Trial:
+    """Inject a fault and save its effect; raises BenchError unless the run can continue."""
     is_pooled = kind == "switchover-pooled"
     fault = FAULTS["switchover" if is_pooled else kind.removesuffix(AFTER_TTL)]
     if kind.endswith(AFTER_TTL):
@@ -103,8 +105,10 @@ def run_trial(kind: str, random: Random) -> None:
     trial = control.run_trial(TESTBED, fault, random, plan, folder)
     save(Record(kind, asdict(trial)))
     say(str(replace(trial, fault=kind)))
-    if not trial.passed:
+    # A late member has rejoined by now. Each failover adds to the WAL that pg_rewind copies.
+    if any(found for invariant, found in trial.violations.items() if invariant != RECOVERY):
         raise BenchError(f"{kind} violated an invariant: {trial}", [f"see {folder}"])
+    return trial
 
 
 def without_early_failover(fault: Fault) -> Fault:
