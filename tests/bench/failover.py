@@ -9,7 +9,7 @@
 Runs on its own containers (testbed pgha-bench); --keep leaves them. Every trial is added to
 results/failover.jsonl when it ends, so an interrupted run loses nothing. The figures in
 docs/failure-modes.md are generated from this file. The run stops when an invariant is violated.
-If a member has only rejoined late, the run continues, and fails at its end.
+The exception is a slow recovery: the run continues, and fails at the end.
 """
 
 import argparse
@@ -105,7 +105,7 @@ def run_trial(kind: str, random: Random) -> Trial:
     trial = control.run_trial(TESTBED, fault, random, plan, folder)
     save(Record(kind, asdict(trial)))
     say(str(replace(trial, fault=kind)))
-    # A late member has rejoined by now. Each failover adds to the WAL that pg_rewind copies.
+    # After a slow recovery, the cluster is healthy again, so the next trial is still valid.
     if any(found for invariant, found in trial.violations.items() if invariant != RECOVERY):
         raise BenchError(f"{kind} violated an invariant: {trial}", [f"see {folder}"])
     return trial
