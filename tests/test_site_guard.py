@@ -22,7 +22,10 @@ def site(role, position=100, follows=None, streams=True, members=3, **times):
     roles = [role, "replica", "replica"][:members]
     return Site(
         config | ({STANDBY: SOURCE} if follows else {}),
-        tuple(Member(f"m{n}", each, streams, position) for n, each in enumerate(roles, 1)),
+        tuple(
+            Member(f"m{n}", each, streams, position, "", position, 1)
+            for n, each in enumerate(roles, 1)
+        ),
     )
 
 
@@ -40,7 +43,7 @@ def test_a_planned_change_has_three_steps():
         STANDBY: SOURCE,
         KEY: {"request": None, "granted": NOW, "by": "m1"},
     }
-    assert change(ASKING, STOPPED) == protocol.promotion(NOW)
+    assert change(ASKING, STOPPED) == protocol.promotion(NOW, NOW)
 
 
 @pytest.mark.parametrize(
@@ -115,6 +118,32 @@ def patched(own, patch):
     return replace(own, config=_nest(kept))
 
 
+@pytest.mark.parametrize("lacking", [{"replayed": 99}, {"timeline": 0}])
+def test_a_follower_waits_for_the_replay_and_for_the_timeline(lacking):
+    behind = replace(ASKING, members=(replace(ASKING.members[0], **lacking),))
+    assert change(behind, STOPPED) is None
+
+
+def test_a_term_from_a_clock_that_was_ahead_prevents_no_change():
+    writer = site("primary", term=NOW + 3600)
+    follower = patched(FOLLOWER, change(FOLLOWER, writer))
+    asking = patched(follower, protocol.request(protocol.next_term(follower, writer, NOW), NOW))
+    assert change(writer, asking)[STANDBY] == SOURCE
+
+    promoted = patched(follower, protocol.promotion(protocol.next_term(follower, LOST, NOW), NOW))
+    assert protocol.refusal(promoted, LOST, NOW) == ""
+    assert protocol.is_replaced(writer, promoted)
+
+
+def test_a_replaced_primary_is_stopped_only_if_its_patroni_cannot_demote_it():
+    new, paused = site("primary", term=1), patched(WRITER, {"pause": True})
+    assert protocol.must_stop(paused, new, "m1", has_changed=True)
+    assert protocol.must_stop(WRITER, new, "m1", has_changed=False)
+    assert not protocol.must_stop(WRITER, new, "m1", has_changed=True)
+    assert not protocol.must_stop(paused, new, "m2", has_changed=True)
+    assert not protocol.must_stop(paused, FOLLOWER, "m1", has_changed=False)
+
+
 def test_requests_in_any_order_never_leave_two_writers_or_lose_wal():
     changes = 0
     for seed in range(200):
@@ -128,7 +157,7 @@ def test_requests_in_any_order_never_leave_two_writers_or_lose_wal():
             elif step == 1:
                 own = patched(own, protocol.next_change(own, seen[n], "m1", now) or {})
             elif step == 2 and own.follows and other.is_set_to_write and not now % 9:
-                own = patched(own, {KEY: {"request": protocol.next_term(own, other, now)}})
+                own = patched(own, protocol.request(protocol.next_term(own, other, now), now))
             elif step == 3 and role == "primary":
                 position = written = position + 1
             elif step == 3 and other.primary:

@@ -22,7 +22,7 @@ import yaml
 from . import protocol
 from .lag import Lag
 from .patroni import Patroni
-from .protocol import KEY, Site
+from .protocol import Site
 
 STATE = Path("/var/lib/pgha-site")
 LAG, METRICS = STATE / "lag.json", STATE / "metrics.prom"
@@ -52,7 +52,7 @@ class Guard:
         before = Site(self.own.config or patroni.config())
         if not before.follows:
             self.own, self.own_leader = patroni.site(patroni.members, self.own_leader)
-        known = "" if before.time("request") else self.other_leader  # a change needs all members
+        known = "" if before.number("request") else self.other_leader  # a change needs all members
         self.other, self.other_leader = patroni.site(before.settings.get("members", []), known)
         if before.follows:
             self.own, self.own_leader = patroni.site(patroni.members, self.own_leader)
@@ -72,8 +72,12 @@ class Guard:
             elif own.primary:
                 HAD_PRIMARY.touch()
             patch = protocol.next_change(own, other, name, time.time())
-            if patch and self.patroni.change(patch):
+            has_changed = not patch or self.patroni.change(patch)
+            if patch and has_changed:
                 print(f"changed the dynamic configuration: {json.dumps(patch)}")
+            if protocol.must_stop(own, other, name, has_changed):
+                print("stopping PostgreSQL: the other site has been promoted")
+                self.patroni.stop_postgresql()
             with suppress(OSError):  # a full disk must not stop this service
                 _replace(LAG, json.dumps(asdict(self.lag)))
                 _replace(METRICS, self.metrics())
@@ -124,13 +128,15 @@ class Guard:
     def request(self) -> None:
         self.look()
         if not protocol.is_granted(self.own, self.other):
-            self.change({KEY: {"request": protocol.next_term(self.own, self.other, time.time())}})
+            now = time.time()
+            self.change(protocol.request(protocol.next_term(self.own, self.other, now), now))
 
     def promote(self) -> None:
         self.look()
         if self.other.primary:
             sys.exit("the other site accepts writes")
-        self.change(protocol.promotion(protocol.next_term(self.own, self.other, time.time())))
+        now = time.time()
+        self.change(protocol.promotion(protocol.next_term(self.own, self.other, now), now))
 
     def change(self, patch: protocol.Patch) -> None:
         if not self.patroni.change(patch):

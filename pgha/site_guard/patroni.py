@@ -2,6 +2,7 @@
 
 import json
 import ssl
+import subprocess
 from base64 import b64encode
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -21,6 +22,8 @@ class Patroni:
     def __init__(self, file: Mapping[str, Any]) -> None:
         api = file["restapi"]
         self.name: str = file["name"]
+        server = file["postgresql"]
+        self._stop = [f"{server['bin_dir']}/pg_ctl", "stop", "-sW", "-D", server["data_dir"]]
         self.address: str = api["connect_address"]
         port = self.address.rpartition(":")[2]
         self.members = [f"{host}:{port}" for host in api["allowlist"] if host != "127.0.0.1"]
@@ -70,6 +73,10 @@ class Patroni:
         except (OSError, HTTPException):
             return False
 
+    def stop_postgresql(self) -> None:
+        """Begin a fast shutdown of this member's server, without Patroni."""
+        subprocess.run(self._stop)
+
     def _member(self, address: str) -> Member:
         answer = self.get(address, "/patroni")
         wal = answer.get("xlog") or {}
@@ -81,6 +88,8 @@ class Patroni:
             is_streaming=answer.get("replication_state") == "streaming",
             position=position,
             address=address.rpartition(":")[0],
+            replayed=wal.get("replayed_location") or 0,
+            timeline=answer.get("timeline") or 0,
         )
 
     @staticmethod

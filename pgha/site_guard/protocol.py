@@ -2,11 +2,15 @@
 
 Each site reads the other one's dynamic configuration, and changes only its own. A site follows
 while its own has `standby_cluster`: `patronictl demote-cluster` and `promote-cluster` make the same
-changes. These values below KEY are times, in seconds since the epoch:
+changes. These values below KEY are terms, which grow with each promotion:
 
-+ term: when this site was promoted. If both sites are set to write, the later one wins.
-+ request: when this site asked for a planned change
++ term: of this site's last promotion. If both sites are set to write, the higher one wins.
++ seen: the term of the other site, as this one has copied it while it followed
++ request: the term for which this site asks for a planned change
 + granted: the request for which this site has stopped writing; `by` names its primary then
+
+`promoted` and `requested` are the times of `term` and `request`, in seconds since the epoch. They
+only let these expire. Version 0.2.0 has no such values: its terms are times.
 
 A planned change has three steps. The follower sets `request`. The writing site follows, and sets
 `granted`. The follower promotes itself when it has all WAL. Each step is one write to etcd, and
@@ -32,6 +36,7 @@ class Member:
 
     + role: "primary", "standby_leader" or "replica"; "" unless PostgreSQL answers
     + position: the end of its WAL, in bytes
+    + replayed: how far a standby has replayed it
     """
 
     name: str
@@ -39,6 +44,8 @@ class Member:
     is_streaming: bool = False
     position: int = 0
     address: str = ""
+    replayed: int = 0
+    timeline: int = 0
 
 
 @dataclass(frozen=True)
@@ -56,12 +63,16 @@ class Site:
         """Return what deploys and this service have stored in the configuration."""
         return self.config.get(KEY) or {}
 
-    def time(self, name: str) -> float:
+    def number(self, name: str) -> float:
         return float(self.settings.get(name) or 0)
 
     @property
     def follows(self) -> bool:
         return bool(self.config.get(STANDBY))
+
+    @property
+    def is_paused(self) -> bool:
+        return bool(self.config.get("pause"))
 
     @property
     def is_set_to_write(self) -> bool:
@@ -82,7 +93,7 @@ class Site:
 
 def is_replaced(own: Site, other: Site) -> bool:
     """Return whether the other site was promoted later, or this one by hand while that writes."""
-    ranks = [(site.time("term"), bool(site.primary)) for site in (own, other)]
+    ranks = [(site.number("term"), bool(site.primary)) for site in (own, other)]
     return other.is_set_to_write and ranks[0] < ranks[1]
 
 
@@ -100,10 +111,12 @@ def next_change(own: Site, other: Site, name: str, now: float) -> Patch | None:
         return None
     if own.is_set_to_write:
         if own.primary and _is_requested(own, other, now):
-            grant = {"request": None, "granted": other.time("request"), "by": name}
+            grant = {"request": None, "granted": other.number("request"), "by": name}
             return {STANDBY: source, KEY: grant}
     elif is_granted(own, other):
-        return promotion(own.time("request")) if _has_all_wal(own, other) else None
+        return promotion(own.number("request"), now) if _has_all_wal(own, other) else None
+    elif other.number("term") > own.number("seen"):  # it may be lost when this site is promoted
+        return {KEY: {"seen": other.number("term")}}
     elif own.config[STANDBY] != source:  # the other site has another primary, or other hosts
         return {STANDBY: source}
     return None
@@ -121,14 +134,15 @@ def _source(own: Site, other: Site) -> Patch:
 
 
 def _is_requested(own: Site, other: Site, now: float) -> bool:
-    request = other.time("request")
-    is_current = request > own.time("term") and abs(now - request) < REQUEST_SECONDS
+    request = other.number("request")
+    requested = other.number("requested") or request
+    is_current = request > own.number("term") and abs(now - requested) < REQUEST_SECONDS
     return is_current and other.follows and bool(other.leader and other.leader.is_streaming)
 
 
 def is_granted(own: Site, other: Site) -> bool:
     """Return whether the other site stops writing, or has stopped, for this site's request."""
-    return other.follows and 0 < own.time("request") == other.time("granted")
+    return other.follows and 0 < own.number("request") == other.number("granted")
 
 
 def _has_all_wal(own: Site, other: Site) -> bool:
@@ -137,18 +151,34 @@ def _has_all_wal(own: Site, other: Site) -> bool:
     Its last primary has to be back as a standby. No replica can replace it if its host is lost:
     Patroni turns off synchronous commits a moment before it stops the primary.
     """
-    roles = [member.role for member in other.members if member.name == other.settings.get("by")]
-    is_stopped = any(roles) and other.primary is None
-    return is_stopped and own.leader is not None and own.leader.position >= other.position
+    last = next((m for m in other.members if m.name == other.settings.get("by") and m.role), None)
+    if last is None or other.primary or own.leader is None:
+        return False
+    # WAL that is only received may not fit the history of this site.
+    return own.leader.timeline >= last.timeline and own.leader.replayed >= other.position
 
 
-def promotion(term: float) -> Patch:
-    return {STANDBY: None, KEY: {"term": term, "request": None, "granted": None}}
+def request(term: float, now: float) -> Patch:
+    return {KEY: {"request": term, "requested": int(now)}}
+
+
+def promotion(term: float, now: float) -> Patch:
+    values = {"term": term, "promoted": int(now), "request": None, "granted": None}
+    return {STANDBY: None, KEY: values}
 
 
 def next_term(own: Site, other: Site, now: float) -> float:
-    """Return the current time, or a later one if the clock of an earlier promotion was ahead."""
-    return max(int(now), own.time("term") + 1, other.time("term") + 1)
+    """Return a term above all known ones, and no lower than the time, as version 0.2.0 expects."""
+    return max(int(now), own.number("term") + 1, own.number("seen") + 1, other.number("term") + 1)
+
+
+def must_stop(own: Site, other: Site, name: str, has_changed: bool) -> bool:
+    """Return whether `name` is the primary of a replaced site whose Patroni does not demote it.
+
+    + has_changed: etcd has accepted this site's last change, if there was one
+    """
+    is_primary = own.primary is not None and own.primary.name == name
+    return is_primary and is_replaced(own, other) and (own.is_paused or not has_changed)
 
 
 def refusal(own: Site, other: Site, now: float) -> str:
@@ -164,6 +194,7 @@ def refusal(own: Site, other: Site, now: float) -> str:
         return "the other site accepts writes"
     if is_replaced(own, other):
         return "the other site has been promoted"
-    if other.follows or abs(now - own.time("term")) < PROMOTION_SECONDS:
+    promoted = own.number("promoted") or own.number("term")
+    if other.follows or abs(now - promoted) < PROMOTION_SECONDS:
         return ""
     return "the other site has not confirmed that it follows"
