@@ -51,7 +51,7 @@ if context := click.get_current_context(silent=True):
     context.call_on_close(run.finish)
     signal.signal(signal.SIGINT, run.interrupt)  # pyinfra's own handler exits with status 0
     # A host that is down must not keep the others from renewing their certificates in time.
-    # Nor must it keep their site from taking over.
-    tolerant = {*run.READ_ONLY, "day2/site_promote.py"}
+    # Nor must it keep another member or site from taking over.
+    tolerant = {*run.READ_ONLY, "day2/failover.py", "day2/site_promote.py"}
     if tolerant.issuperset(run.scripts()) or "phases=certificates" in context.params["data"]:
         config.FAIL_PERCENT = 100

@@ -16,19 +16,26 @@ from chaos.choose import (
     primary,
     primary_and_replica,
     primary_and_replica_without_etcd,
+    primary_then_replicas,
     replica,
     replicas_then_primary,
 )
 from chaos.steps import (
+    ISOLATE_FROM_ETCD,
     PATRONI,
     POSTMASTER,
     RECONNECT,
+    SCHEDULE_SWITCHOVER,
     Step,
+    delay_replay,
     do_nothing,
     in_order,
     isolate,
     isolate_from_one_replica,
+    isolate_from_primary,
     isolate_from_replicas,
+    last,
+    on,
     one_by_one,
     place_etcd_leader,
     power,
@@ -58,6 +65,8 @@ class Fault:
     + changes_primary: the fault lasts until there is another primary
     + is_slow: takes minutes, so random schedules leave it out
     + members: how many database hosts the cluster needs
+    + count: how many faults it consists of, if a random search has combined them
+    + clients: those that run in addition to the usual ones; see `load.LoadPlan`
     + drill: allowed on a real cluster: it needs a shell on the hosts only, and no manual repair
     """
 
@@ -73,6 +82,8 @@ class Fault:
     changes_primary: bool = False
     is_slow: bool = False
     members: int = 1
+    count: int = 1
+    clients: tuple[str, ...] = ()
     drill: bool = False
 
 
@@ -111,7 +122,7 @@ def _start_one_after_the_other(target: Target, hosts: Sequence[str]) -> None:
         time.sleep(BETWEEN_STARTS)
 
 
-FAULTS: dict[str, Fault] = {
+SINGLE: dict[str, Fault] = {
     fault.name: fault
     for fault in (
         Fault(
@@ -190,6 +201,23 @@ FAULTS: dict[str, Fault] = {
         Fault(
             "primary-cut-from-all", "all replicas lose the primary, which still reaches etcd",
             primary, isolate_from_replicas, RECONNECT, prepare=wait_for_early_failover, duration=8,
+        ),
+        Fault(
+            "primary-cut-from-etcd", "the primary reaches no etcd member, but all replicas",
+            primary, ISOLATE_FROM_ETCD, RECONNECT, duration=BEYOND_TTL, expected="no write fails",
+        ),
+        Fault(
+            "replica-postmaster-killed", "PostgreSQL on a replica is killed (SIGKILL)",
+            replica, send_signal("KILL", POSTMASTER), duration=5, expected="no write fails",
+        ),
+        Fault(
+            "replica-patroni-frozen", "Patroni on a replica is frozen",
+            replica, send_signal("STOP", PATRONI), send_signal("CONT", PATRONI),
+            duration=BEYOND_TTL, expected="no write fails",
+        ),
+        Fault(
+            "replica-cut-from-etcd", "a replica reaches no etcd member",
+            replica, ISOLATE_FROM_ETCD, RECONNECT, duration=BEYOND_TTL, expected="no write fails",
         ),
         Fault(
             "replica-killed", "a replica's host loses power",
@@ -274,6 +302,45 @@ FAULTS: dict[str, Fault] = {
         ),
     )
 }  # fmt: skip
+
+# Two things at once. Each of these loses acknowledged commits with Patroni alone.
+CANCELING = ("cancels", "cancels pooled", "cancels directly")
+DOUBLE: dict[str, Fault] = {
+    fault.name: fault
+    for fault in (
+        Fault(
+            "candidate-behind",
+            "a switchover is scheduled, its candidate lags, and the primary's host loses power",
+            primary_then_replicas,
+            in_order(on(1, SCHEDULE_SWITCHOVER), on(1, isolate_from_primary), last(1),
+                     on(0, CUT_POWER), on(1, RECONNECT)),
+            on(0, power("start")), prepare=on(0, wait_for_early_failover), changes_primary=True,
+        ),
+        Fault(
+            "only-copy-crashed",
+            "the only replica with the last commits crashes while the primary's host loses power",
+            primary_then_replicas,
+            in_order(on(2, delay_replay), last(2), on(1, isolate_from_primary), last(1),
+                     on(0, CUT_POWER), on(1, RECONNECT), on(2, send_signal("KILL", POSTMASTER))),
+            on(0, power("start")), prepare=on(0, wait_for_early_failover), changes_primary=True,
+        ),
+        Fault(
+            "commits-canceled",
+            "the primary reaches no replica, clients cancel their commits, and it loses power",
+            primary, in_order(isolate_from_replicas, last(2), CUT_POWER), power("start"),
+            prepare=wait_for_early_failover, changes_primary=True, clients=CANCELING,
+        ),
+        Fault(
+            "replica-keeps-confirming",
+            "Patroni on the primary is frozen, and a replica reaches no etcd member",
+            primary_then_replicas,
+            in_order(on(1, ISOLATE_FROM_ETCD), on(0, send_signal("STOP", PATRONI))),
+            in_order(on(0, send_signal("CONT", PATRONI)), on(1, RECONNECT)),
+            duration=BEYOND_TTL + 5,
+        ),
+    )
+}  # fmt: skip
+FAULTS = SINGLE | DOUBLE
 
 
 # --- schedules --------------------------------------------------------------------------------

@@ -18,6 +18,14 @@ def replicas_then_primary(target: Target, random: Random) -> list[str]:
     return [*random.sample(replicas, len(replicas)), target.primary()]
 
 
+def primary_then_replicas(target: Target, random: Random) -> list[str]:
+    return replicas_then_primary(target, random)[::-1]
+
+
+def any_member(target: Target, random: Random) -> list[str]:
+    return [random.choice(primary_then_replicas(target, random))]
+
+
 def primary_and_replica(target: Target, random: Random) -> list[str]:
     return primary(target, random) + replica(target, random)
 

@@ -57,7 +57,8 @@ def load(plan: LoadPlan, file: Path) -> Iterator[LoadResult]:
     + file: receives every observation immediately
     """
     result = LoadResult(file, [])
-    _query(plan, f"DROP TABLE IF EXISTS {plan.table}; CREATE TABLE {plan.table} (id bigint)")
+    create = f"CREATE TABLE {plan.table} (id bigint PRIMARY KEY)"
+    _query(plan, f"DROP TABLE IF EXISTS {plan.table}; {create}")
     with file.open("w") as output:
         process = subprocess.Popen(
             [sys.executable, "-m", "chaos.load"],

@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
+from itertools import count
 from typing import Any
 
 import psycopg
@@ -33,8 +34,12 @@ KEEPALIVES = {
     "keepalives_count": 2,
     "tcp_user_timeout": 3000,
 }
+# The other kinds of clients write less often, and cancel a statement after this time.
+SLOW_PAUSE, TIMEOUT_SECONDS = 0.2, 1.0
+# The retry of docs/connecting.md. DO NOTHING would not wait for a replica.
+RETRY = "ON CONFLICT (id) DO UPDATE SET id = excluded.id"
 INSERT = (
-    "INSERT INTO {table} VALUES (%s) RETURNING"
+    "INSERT INTO {table} VALUES (%s) {on_conflict} RETURNING"
     " left(pg_walfile_name(pg_current_wal_insert_lsn()), 8), host(inet_server_addr())"
 )
 # A replica answers 'replica'. An error for each probe would fill its log.
@@ -56,7 +61,10 @@ class LoadPlan:
     + node_port: PostgreSQL's port on these members
     + writers: number of clients that write in parallel
     + pause: seconds between two writes of a client
-    + table: must exist, with one column of type bigint
+    + table: must exist, with the primary key `id` of type bigint
+    + clients: further writers, each described by words. One that "cancels" takes a success for a
+      success, as drivers do. One that "retries" repeats a write whose result is unknown. They
+      connect to the port for writes, "pooled", or "directly" to the members.
     """
 
     login: dict[str, str]
@@ -67,14 +75,24 @@ class LoadPlan:
     writers: int = 2
     pause: float = 0.005
     table: str = "pgha_faults"
+    clients: list[str] = field(default_factory=list)
+    pooled_port: int = 6432
 
     def json(self) -> str:
         """Return the plan as one line, including the password."""
         return json.dumps(asdict(self))
 
-    def connect(self, host: str, port: int) -> Connection:
+    def connect_as(self, client: str) -> Connection:
+        """Return a connection for one of `clients`."""
+        host, port = self.write
+        if "directly" in client:
+            members = ",".join(self.nodes.values())
+            return self.connect(members, self.node_port, target_session_attrs="read-write")
+        return self.connect(host, self.pooled_port if "pooled" in client else port)
+
+    def connect(self, host: str, port: int, **more: str) -> Connection:
         """Return a connection that fails about three seconds after the server stops responding."""
-        options: dict[str, Any] = {"connect_timeout": 3, **KEEPALIVES, **self.login}
+        options: dict[str, Any] = {"connect_timeout": 3, **KEEPALIVES, **self.login, **more}
         # In PgBouncer's pools a session may continue on a server without its prepared statements.
         return psycopg.connect(
             host=host, port=port, autocommit=True, prepare_threshold=None, **options
@@ -87,12 +105,13 @@ class Load:
     def __init__(self, plan: LoadPlan, record: Callable[[Observation], None]) -> None:
         self.plan, self.record = plan, record
         self.stopped = threading.Event()
+        self.writers = [""] * plan.writers + plan.clients
 
     def run(self) -> None:
         """Run all clients until stdin ends."""
         threads = [
-            threading.Thread(target=self.write, args=(number,))
-            for number in range(self.plan.writers)
+            threading.Thread(target=self.write, args=(number, client))
+            for number, client in enumerate(self.writers)
         ]
         threads += [
             threading.Thread(target=self.probe, args=(name, address))
@@ -107,16 +126,26 @@ class Load:
         for thread in threads:
             thread.join()
 
-    def write(self, number: int) -> None:
+    def write(self, number: int, client: str) -> None:
         """Insert one id after the other over a session that reconnects when it breaks."""
-        session = Session(lambda: self.plan.connect(*self.plan.write))
-        insert = INSERT.format(table=self.plan.table)
-        write_id = number
-        while not self.stopped.is_set():
-            self.record(_write(session, insert, write_id))
-            write_id += self.plan.writers
-            self.stopped.wait(self.plan.pause if session.is_open else RETRY_SECONDS)
+        session = Session(lambda: self.plan.connect_as(client), "cancels" in client)
+        insert = INSERT.format(table=self.plan.table, on_conflict="")
+        pause = SLOW_PAUSE if client else self.plan.pause
+        for write_id in count(number, len(self.writers)):
+            write = _write(session, insert, write_id)
+            is_repeated = "retries" in client and write.outcome == "unknown"
+            self.record(self.retry(session, write) if is_repeated else write)
+            if self.stopped.wait(pause if session.is_open else RETRY_SECONDS):
+                break
         session.close()
+
+    def retry(self, session: "Session", unknown: Write) -> Write:
+        """Return the first acknowledged repetition of a write, or that write if there is none."""
+        insert = INSERT.format(table=self.plan.table, on_conflict=RETRY)
+        while not self.stopped.wait(RETRY_SECONDS):
+            if (write := _write(session, insert, unknown.id)).outcome == "acknowledged":
+                return write
+        return unknown
 
     def probe(self, node: str, address: str) -> None:
         """Try to write to one member every tenth of a second."""
@@ -147,8 +176,8 @@ class Load:
 class Session:
     """A connection that is opened on demand, and again after it has broken."""
 
-    def __init__(self, connect: Callable[[], Connection]) -> None:
-        self._connect = connect
+    def __init__(self, connect: Callable[[], Connection], cancels: bool = False) -> None:
+        self._connect, self._cancels = connect, cancels
         self._connection: Connection | None = None
         self.has_warning = False
 
@@ -166,15 +195,29 @@ class Session:
     def query(self, query: str, values: tuple[object, ...] = ()) -> tuple[Any, ...]:
         """Return the first row; `has_warning` tells whether PostgreSQL sent a warning with it."""
         self.has_warning = False
-        return self.open().execute(query, values).fetchone() or ()
+        connection = self.open()
+        if not self._cancels:
+            return connection.execute(query, values).fetchone() or ()
+        timeout = threading.Timer(TIMEOUT_SECONDS, _cancel, [connection])
+        timeout.start()
+        try:
+            return connection.execute(query, values).fetchone() or ()
+        finally:
+            timeout.cancel()
+            timeout.join()  # or the request could cancel the next statement
 
     def _notice(self, notice: psycopg.errors.Diagnostic) -> None:
         # "canceling wait for synchronous replication": the commit may exist on the primary only.
-        self.has_warning = self.has_warning or notice.severity_nonlocalized == "WARNING"
+        self.has_warning |= notice.severity_nonlocalized == "WARNING" and not self._cancels
 
     def close(self) -> None:
         if self._connection is not None:
             self._connection.close()
+
+
+def _cancel(connection: Connection) -> None:
+    with suppress(psycopg.Error):
+        connection.cancel_safe(timeout=TIMEOUT_SECONDS)
 
 
 def _write(session: Session, insert: str, write_id: int) -> Write:

@@ -1,6 +1,8 @@
 """The steps that faults consist of: each does one thing to some hosts."""
 
 import json
+import shlex
+import time
 from collections.abc import Callable, Sequence
 
 from chaos.target import PowerAction, Target, wait_until
@@ -75,7 +77,7 @@ def isolate(
     + ports: TCP ports on either side; all traffic if empty
     + peers: the addresses of only some hosts, separated by commas
     """
-    rules = [f"add table {TABLE}", f"flush table {TABLE}"]
+    rules = [f"add table {TABLE}"]
     for direction in directions:
         peer = "saddr" if direction == "input" else "daddr"
         hook = f"{{ type filter hook {direction} priority -300; }}"
@@ -89,7 +91,14 @@ def isolate(
 
 
 RECONNECT = shell(nft(f"add table {TABLE}\ndelete table {TABLE}"))
-"""Removes the rules of `isolate`."""
+"""Removes the rules of all calls of `isolate`."""
+
+ISOLATE_FROM_ETCD = shell(
+    nft(f"""table {TABLE} {{
+        chain etcd {{ type filter hook output priority -300; tcp dport 2379 drop; }}
+    }}""")
+)
+"""Drops the requests of a host to all etcd members, its own included; that one keeps working."""
 
 
 def isolate_from_one_replica(target: Target, hosts: Sequence[str]) -> None:
@@ -102,6 +111,57 @@ def isolate_from_replicas(target: Target, hosts: Sequence[str]) -> None:
     """Drop the traffic between the primary and all replicas; it keeps etcd and its clients."""
     replicas = [target.addresses[name] for name in target.names("postgres") if name not in hosts]
     isolate(ports=MEMBER_PORTS, peers=", ".join(replicas))(target, hosts)
+
+
+def isolate_from_primary(target: Target, hosts: Sequence[str]) -> None:
+    """Drop the replication of replicas; their Patroni still reaches that of the primary."""
+    members = ", ".join(target.addresses[name] for name in target.names("postgres"))
+    rule = f"ip saddr {{ {members} }} tcp sport 5432 drop"
+    chain = f"chain wal {{ type filter hook input priority -300; {rule}; }}"
+    shell(nft(f"table {TABLE} {{\n{chain}\n}}"))(target, hosts)
+
+
+def sql(statement: str) -> Step:
+    return shell(f"cd / && runuser -u postgres -- psql -XAtqc {shlex.quote(statement)}")
+
+
+def patronictl(arguments: str) -> Step:
+    """Run patronictl on each host, with `{cluster}`, `{primary}` and `{host}` for their names."""
+
+    def step(target: Target, hosts: Sequence[str]) -> None:
+        for host in hosts:
+            names = {"cluster": target.cluster.general.name, "primary": target.primary()}
+            words = arguments.format(host=host, **names)
+            target.control.shell(host, f"cd / && runuser -u postgres -- patronictl {words}")
+
+    return step
+
+
+SCHEDULE_SWITCHOVER = patronictl(
+    "switchover {cluster} --leader {primary} --candidate {host} --force"
+    " --scheduled $(date -Iseconds -d tomorrow)"
+)
+CANCEL_SWITCHOVER = patronictl("flush {cluster} switchover --force")
+
+
+def delay_replay(target: Target, hosts: Sequence[str]) -> None:
+    """Pause the replay on replicas, and write WAL that will take them seconds to replay."""
+    sql("SELECT pg_wal_replay_pause()")(target, hosts)
+    ballast = "CREATE TABLE pgha_ballast AS SELECT generate_series(1, 3000000)"
+    sql(f"BEGIN; {ballast}; DROP TABLE pgha_ballast; COMMIT")(target, [target.primary()])
+
+
+RESUME_REPLAY = sql("SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery()")
+
+
+def on(number: int, step: Step) -> Step:
+    """Take a step on only one of a fault's hosts, counted from 0."""
+    return lambda target, hosts: step(target, [hosts[number]])
+
+
+def last(seconds: float) -> Step:
+    """Let what has been injected last for some time, while the clients go on writing."""
+    return lambda _target, _hosts: time.sleep(seconds)
 
 
 def in_order(*steps: Step) -> Step:
@@ -120,6 +180,16 @@ def wait_for_early_failover(target: Target, hosts: Sequence[str]) -> None:
         "early failover to be on",
         lambda: all(target.output(name, status).startswith("on:") for name in others),
     )
+
+
+def set_early_failover(is_on: bool) -> Step:
+    """Do on all members what a deploy with cluster_early_failover does, but in a second."""
+    unit, word = "pgha-early-failover.service", "early" if is_on else "late"
+    change = shell(
+        f"sed -i -E \"/^ExecStart/s/ (early|late)'$/ {word}'/\" /etc/systemd/system/{unit}"
+        f" && systemctl daemon-reload && systemctl restart {unit}"
+    )
+    return lambda target, _: change(target, target.names("postgres"))
 
 
 def switch_over(target: Target, hosts: Sequence[str]) -> None:

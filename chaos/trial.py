@@ -4,7 +4,7 @@ import json
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
@@ -16,7 +16,8 @@ from chaos.load import LoadPlan
 from chaos.observations import Probe, Read, ReplicaCheck
 from chaos.target import Target, wait_until
 
-# All members must stream again within this time, even if that takes pg_rewind or a new copy.
+# All members must stream again within this time per fault, even if that takes pg_rewind or a
+# new copy.
 RECOVERY_SECONDS = 45.0
 # Where a fault must stop all writes, this is how long they must have stopped before it ends.
 STOPPED_SECONDS = 10.0
@@ -115,6 +116,7 @@ def run(
     trial = Trial(fault.name, hosts, f"{datetime.now(UTC):%F %T}")
     primary, timeline = target.primary(), target.timeline()
     checks: list[ReplicaCheck] = []
+    plan = replace(plan, clients=[*fault.clients])
     with clients.load(plan, folder / "observations.jsonl") as result, replica_checks(checks):
         trial.fault_began = time.time()
         try:
@@ -175,7 +177,7 @@ def _evaluate(
             writes, reads, checks, addresses
         ),
         RECOVERY: []
-        if trial.streaming_after <= RECOVERY_SECONDS
+        if trial.streaming_after <= RECOVERY_SECONDS * fault.count
         else [f"{trial.streaming_after:.1f} s after the fault had ended: {trial.last_problem}"],
         EXPECTATION: _unexpected(trial, probes, fault),
     }

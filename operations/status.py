@@ -8,7 +8,7 @@ from pyinfra import host, inventory, state
 
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
-from operations import operation, record, run
+from operations import failover, operation, record, run
 from operations.patroni.site_roles import read_sites
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
 from operations.util.reading import read
@@ -17,6 +17,7 @@ from pgha import ca_rotation, site_report
 from pgha.cluster import Cluster, Node
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
+from pgha.safety import leader
 from pgha.settings.databases import READS
 from pgha.wal import format_size
 
@@ -40,7 +41,7 @@ def print_status(node: Node, after_deploy: bool = False) -> None:
         unknown = ["", "This run includes no database host, so the cluster's status is unknown."]
         is_last = after_deploy and not run.options().leaving  # a removal continues after its deploy
         changes = ["", *changes_table(_changes()), *_next_step()] if is_last else []
-        run.report("\n".join([*(_lines(cluster) if members else unknown), *changes]))
+        run.report("\n".join([*(_lines(node) if members else unknown), *changes]))
     host.noop("the status follows at the end")
 
 
@@ -52,12 +53,13 @@ def print_note(text: str) -> None:
     host.noop("this only prints a text")
 
 
-def _lines(cluster: Cluster) -> list[str]:
+def _lines(node: Node) -> list[str]:
+    cluster = node.cluster
     return [
         "",
         f"Cluster {cluster.general.name}",
         "",
-        *_members(cluster),
+        *_members(node),
         *_sites(cluster),
         "",
         "Connect to",
@@ -127,8 +129,9 @@ def changes_table(changes: Mapping[str, Sequence[str]]) -> list[str]:
     ]
 
 
-def _members(cluster: Cluster) -> list[str]:
+def _members(node: Node) -> list[str]:
     """Return a table in the terms of `patronictl list`."""
+    cluster = node.cluster
     reported = read(PatroniStatus, fresh=True, urls=cluster.rest_urls) or []
     members = {member.name: member for member in reported}
     rows = [("Member", "Host", "Role", "State", "TL", "Lag")]
@@ -143,6 +146,8 @@ def _members(cluster: Cluster) -> list[str]:
         state_ = member.state if member else "unknown"
         rows.append((name, cluster.host(name).address, role, state_, timeline, lag))
     lines = _table(rows)
+    if cluster.has_gate and not leader(reported) and (reason := failover.obstacle(node)):
+        lines += ["", failover.sentence(reason), f"  {failover.BLOCKED_HINT}"]
     if pending := [member.name for member in members.values() if member.pending_restart]:
         lines += ["", f"Pending: the next deploy restarts PostgreSQL on {', '.join(pending)}"]
     return lines

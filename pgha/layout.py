@@ -62,6 +62,11 @@ class Layout(Settings):
         return tuple(peer for peer in peers if peer != host)
 
     @property
+    def has_gate(self) -> bool:
+        """Return whether commits wait for replicas, so that a promotion must not lose any."""
+        return self.general.durability != "async" and len(self.postgres_members) > 1
+
+    @property
     def stanza(self) -> str:
         return self.general.name
 

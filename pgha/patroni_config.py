@@ -111,6 +111,8 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         # replica looks for the new primary when it drops the old one. PostgreSQL's default is 60 s.
         "wal_sender_timeout": f"{cluster.patroni.ttl}s",
         "wal_receiver_timeout": f"{cluster.patroni.ttl}s",
+        # A replica notices a lost primary when its kernel has to repeat such a message.
+        "wal_receiver_status_interval": "1s",
         **(LOGICAL_REPLICATION if cluster.has_logical_replication else {}),
         **(sizing.parameters(hardware, settings) if hardware else {}),
         **settings,

@@ -241,6 +241,26 @@ def plan_switchover(
     return old, new
 
 
+def plan_failover(members: Sequence[PatroniMember], candidate: str | None) -> PatroniMember:
+    """Return the member to promote by force; raises ClusterError if there is a primary.
+
+    + candidate: None for the replica with the most WAL
+    """
+    if primary := next((member for member in members if member.is_leader), None):
+        raise ClusterError(
+            f"cannot fail over: {primary.name} is the primary",
+            "To move the primary without a loss, run day2/switchover.py.",
+        )
+    running = [member for member in members if member.replayed is not None]
+    if not (chosen := [member for member in running if candidate in (None, member.name)]):
+        names = ", ".join(member.name for member in running)
+        raise ClusterError(
+            f"cannot fail over: PostgreSQL does not run on {candidate or 'any member'}",
+            f"Candidates are {names}." if names else "Look at `journalctl -u patroni` there.",
+        )
+    return max(chosen, key=lambda member: (member.timeline or 0, member.replayed or 0))
+
+
 def require_healthy(
     members: Sequence[PatroniMember], action: str, within: Sequence[str] | None = None
 ) -> None:

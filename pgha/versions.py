@@ -67,6 +67,11 @@ class Feature(Enum):
         "Patroni does not log requests for a switchover, since it would log each health check, too",
     )  # fmt: skip
     SECOND_SITE = Program.PATRONI, ("4.1",), "a cluster cannot have a second site"
+    STRICT_MEMBERS = (
+        Program.PATRONI, ("4.2",),
+        "with `strict` durability and no replica, anything else that streams WAL confirms commits,"
+        " such as a second site or a subscriber; the check `gate` warns",
+    )  # fmt: skip
     LSN_FORMAT = (
         Program.PATRONI, ("4.2",),
         "with PostgreSQL 19, a former primary runs `pg_rewind` after some switchovers, although its"

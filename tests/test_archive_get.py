@@ -20,7 +20,7 @@ class Archive:
         self.folder, self.log, self.status = folder, folder / "log", folder / "status"
         text = files.render(
             "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder,
-            controldata=folder / "pg_controldata", notice_seconds=3, fence=folder / "fence",
+            controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
             other=None,
         )  # fmt: skip
         (folder / "get").write_text(text)
@@ -67,10 +67,10 @@ def test_second_request_queries_the_repository(archive: Archive) -> None:
 
 
 def test_an_early_failover_does_not_wait_for_the_repository(archive: Archive) -> None:
-    fence = archive.folder / "fence"
-    fence.touch()
+    voted = archive.folder / "voted"
+    voted.touch()
     assert [archive.get(SEGMENT), archive.get(SEGMENT), archive.queries] == [1, 1, []]
-    os.utime(fence, (time.time() - 11,) * 2)  # the other replicas disagree
+    os.utime(voted, (time.time() - 11,) * 2)  # the other replicas disagree
     assert [archive.get(SEGMENT), archive.get(SEGMENT), archive.queries] == [1, 0, [SEGMENT]]
 
 

@@ -11,12 +11,23 @@ import pytest
 
 from facts.archive import ArchivedSegment, SwitchedWal
 from facts.files import UnitState
+from facts.gate import GateState
 from facts.network import RoutedSessions, Session
 from facts.patroni import PatroniViews, View
 from facts.pgbackrest import Backup, Repository
 from facts.postgresql import Values
 from operations import checks
-from operations.checks import archive, backups, firewall, hosts, postgresql, report, routing, tls
+from operations.checks import (
+    archive,
+    backups,
+    firewall,
+    gate,
+    hosts,
+    postgresql,
+    report,
+    routing,
+    tls,
+)
 from operations.checks import etcd as etcd_check
 from operations.checks import patroni as patroni_check
 from operations.checks.result import CheckResult, Findings
@@ -54,6 +65,22 @@ def test_disk_space(cluster: Cluster) -> None:
     disks["node1"] = None
     expect(hosts.disk_space(cluster, disks), "failed", "could not read node1")
     assert hosts.disk_space(cluster, {}) is None
+
+
+# --- the gate ---------------------------------------------------------------------------------
+
+
+def test_gate(cluster: Cluster) -> None:
+    def evaluate(*lines: str) -> CheckResult:
+        return gate.evaluate(cluster, {"node1": GateState().process([*lines])})
+
+    running = ("StatusText=off: this member is the primary", "ActiveState=active")
+    expect(evaluate(*running, "10.0.0.12 node2"), "ok", "node1 refuse")
+    expect(evaluate(*running, "10.9.0.1 node2"), "warning", "'node2' at 10.9.0.1 confirms commits")
+    expect(evaluate(*running, " a b"), "warning", "'a b' at a local socket")
+    expect(evaluate("ActiveState=inactive", "StatusText="), "failed", "on node1 is not running")
+    expect(evaluate(running[1], "StatusText=failing: no space"), "failed", "is failing: no space")
+    expect(evaluate(running[1], "StatusText=no member is promoted: x"), "failed", "promoted: x")
 
 
 # --- SELinux ----------------------------------------------------------------------------------

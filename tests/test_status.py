@@ -4,9 +4,11 @@ from typing import Any
 
 import pytest
 
+from facts.gate import Gate
 from operations import status
 from tests import harness
 
+OTHERS = ("node2", "node3")
 BACKUPS = {
     "backups": [
         {"label": "20250101-010000F", "type": "full", "stopped": 1735693200, "size": 31457280}
@@ -15,7 +17,8 @@ BACKUPS = {
 
 
 def printed(capsys: pytest.CaptureFixture[str], info: Any = BACKUPS, **case: Any) -> str:
-    harness.run(status.print_status, {"peers": {"pgbackrest": {"PgbackrestInfo": info}}} | case)
+    peers = {"pgbackrest": {"PgbackrestInfo": info}} | {n: {"GateState": None} for n in OTHERS}
+    harness.run(status.print_status, {"peers": peers} | case)
     return capsys.readouterr().out
 
 
@@ -46,8 +49,15 @@ Last backup: full 20250101-010000F, 2025-01-01 01:00 UTC, 30 MiB
     assert max(map(len, screen.splitlines())) <= 100
 
 
+def test_status_says_why_no_member_is_promoted(capsys: pytest.CaptureFixture[str]) -> None:
+    members = {"node1": "replaying", "node2": "unreachable", "node3": "replaying"}
+    gate = Gate(True, "no member is promoted: the last commit may be only on node2", [])
+    screen = printed(capsys, facts={"PatroniStatus": members, "GateState": gate})
+    assert "\n\nNo member is promoted: the last commit may be only on node2.\n" in screen
+
+
 def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:
-    facts = {"PatroniStatus": None}
+    facts = {"PatroniStatus": None, "GateState": None}
     assert "node1   10.0.0.11        unknown" in printed(capsys, facts=facts)
     assert "Last backup: none" in printed(capsys, {"backups": [], "unreadable": ""}, facts=facts)
     unreadable = {"backups": [], "unreadable": "no route to host"}

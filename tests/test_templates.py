@@ -80,7 +80,7 @@ OPERATIONS: dict[str, list[Any]] = {
         ssh_trust.exchange_keys,
         pgbackrest.configure_database_host,
         patroni.configure,
-        early_failover.configure,
+        early_failover.start,
         clones.configure_source,
     ],
     "haproxy": [system.configure, pgbouncer.create_user, haproxy.configure, pgbouncer.configure],

@@ -16,6 +16,7 @@ from operations.checks import (
     backups,
     etcd,
     firewall,
+    gate,
     hosts,
     patroni,
     postgresql,
@@ -40,6 +41,7 @@ CHECKS = (
         "patroni", "postgres", "first", patroni.collect, patroni.evaluate,
         unit="patroni", patience=patroni.patience,
     ),
+    Check("gate", "postgres", "all", gate.collect, gate.evaluate, is_optional=True),
     Check("site", "postgres", "first", site.collect, site.evaluate, is_optional=True),
     Check("parameters", "postgres", "all", postgresql.collect_parameters, postgresql.parameters),
     Check(

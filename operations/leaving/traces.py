@@ -71,7 +71,7 @@ def of(node: Node) -> dict[str, Traces]:
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE,
-             site.LIBRARY, site.STATE, "/run/pgha-site"),
+             early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)

@@ -6,7 +6,7 @@ Without a host in the group monitoring and without monitoring_networks, nothing 
 from pyinfra import host
 
 from operations.monitoring import exporters, server
-from operations.patroni import site
+from operations.patroni import early_failover, site
 from pgha import metrics
 from pgha.cluster import Node
 
@@ -22,6 +22,8 @@ def deploy(node: Node) -> None:
         return
     if node.is_postgres and node.cluster.other:
         site.export_metrics(node=node)
+    if node.is_postgres and node.cluster.has_gate:
+        early_failover.export_metrics(node=node)
     for exporter in host.loop(list(metrics.EXPORTERS)):
         if exporter in node.cluster.exporters(node.host):
             exporters.configure(node=node, exporter=exporter)

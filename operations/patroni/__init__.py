@@ -28,6 +28,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     postgresql.set_system_passwords(node=node, secrets=secrets)
     if node.cluster.other:
         site.install(node=node)
+    early_failover.install(node=node)
     members.configure(node=node, secrets=secrets)
     selinux.label(node.platform, {node.cluster.postgresql.data_dir: selinux.DATABASE})
     is_first = run.first_of(node.cluster.postgres_members)
@@ -36,9 +37,9 @@ def deploy(node: Node, secrets: Secrets) -> None:
     members.wait_healthy(node=node)
     pgbouncer.grant_auth_query(node=node)
     failover_slots.configure(node=node)
-    early_failover.configure(node=node)
     dynamic_config.wait_applied(node=node)
-    site.start(node=node)  # it is removed only after Patroni has stopped calling it
+    early_failover.start(node=node)  # these two are removed only after Patroni has
+    site.start(node=node)  # stopped calling them
     limits.exempt_roles(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)

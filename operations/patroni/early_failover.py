@@ -1,55 +1,95 @@
-"""Early failover: a service on each member that releases the leader lock of a lost primary."""
+"""The service on each member that guards promotions, and replaces a lost primary early."""
 
 from pathlib import Path
 
 from pyinfra import host
-from pyinfra.api import StringCommand
+from pyinfra.api import QuoteString, StringCommand
 
+from facts.as_owner import AS_OWNER
 from operations import Commands, operation
-from operations.util import files, services
+from operations.patroni import site
+from operations.util import files, services, textfiles
 from operations.util.files import File
 from pgha import early_failover
 from pgha.cluster import Node
-from pgha.early_failover import fence
+from pgha.early_failover import fence, status
+from pgha.early_failover.settings import PRE_PROMOTE
 from pgha.errors import ClusterError
 from pgha.platforms import PATRONI_PYTHON
 
-UNIT = "pgha-early-failover.service"
+UNIT = status.UNIT
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 LIBRARY, STATE = "/usr/local/lib/pgha-early-failover", str(Path(fence.FILE).parent)
+RUNTIME = str(Path(status.METRICS).parent)
+# Before 4.0.5-4, PGDG's package of Patroni uses the Python of Enterprise Linux, 3.6 or 3.9.
+HAS_PYTHON = (
+    f'"$({PATRONI_PYTHON})" -c \'import sys; sys.version_info >= (3, 10) or sys.exit('
+    '"Patroni runs with a Python older than 3.10: upgrade the package patroni")\''
+)
 # The service may have fenced this host since the check below. Then only it can lift the fence.
 REMOVE = (
     f"systemctl disable --now {UNIT} && if test -e {fence.FILE};"
-    f" then systemctl enable --now {UNIT}; exit 1; else rm -rf {LIBRARY} {STATE} {UNIT_FILE}; fi"
+    f" then systemctl enable --now {UNIT}; exit 1; fi"
+    f" && rm -rf {LIBRARY} {STATE} {RUNTIME} {PRE_PROMOTE} {UNIT_FILE}"
 )
 
 
-@operation("Configure early failover")
-def configure(node: Node) -> Commands:
-    """Run the service if commits wait for replicas and the setting is on; remove it otherwise."""
-    general, has_replicas = node.cluster.general, len(node.cluster.postgres_members) > 1
-    if general.early_failover and general.durability != "async" and has_replicas:
-        desired = _desired_files(node)
-        yield from services.apply(UNIT, desired, [file.path for file in desired])
+@operation("Install the gate for promotions")
+def install(node: Node) -> Commands:
+    """Write the service, and run it beside a running Patroni. Otherwise, it starts with Patroni.
+
+    Call this before Patroni's configuration names the gate: a candidate needs the service on the
+    other members, too.
+    """
+    if not node.cluster.has_gate:
+        host.noop("commits do not wait for replicas")
+    elif files.is_active(files.read([], ["patroni.service"]), "patroni.service"):
+        yield from _apply(node)
+    else:
+        yield from files.update(_desired_files(node), "already installed")
+
+
+@operation("Start the gate for promotions")
+def start(node: Node) -> Commands:
+    """Run the service if commits wait for replicas; remove it otherwise."""
+    if node.cluster.has_gate:
+        yield from _apply(node)
         return
     present = files.read([], also=[UNIT_FILE, fence.FILE])["paths"]
     if fence.FILE in present:
         raise ClusterError(
-            f"cannot turn off early failover: {node.name} is fenced from a lost primary",
+            f"cannot remove the gate for promotions: {node.name} is fenced from other members",
             f"Deploy again when it follows a primary. `systemctl status {UNIT}` shows its state.",
         )
     if UNIT_FILE in present:
-        yield StringCommand(REMOVE)
+        link = QuoteString(textfiles.path(node, "gate"))
+        yield StringCommand(f"{AS_OWNER}as_owner rm -f", link, f"&& {REMOVE}")
     else:
-        host.noop("failovers wait for the leader lock to expire")
+        host.noop("commits do not wait for replicas")
+
+
+@operation("Export the state of the gate")
+def export_metrics(node: Node) -> Commands:
+    yield from textfiles.link(node, "gate", status.METRICS)
+
+
+def _apply(node: Node) -> Commands:
+    desired = _desired_files(node)
+    yield from services.apply(UNIT, desired, [file.path for file in desired])
 
 
 def _desired_files(node: Node) -> list[File]:
+    paths = {"library": LIBRARY, "python": PATRONI_PYTHON}
     unit = files.render(
         "patroni/pgha-early-failover.service.j2",
-        library=LIBRARY,
-        python=PATRONI_PYTHON,
         patroni_config=node.platform.patroni_config,
-        replicas=len(node.cluster.postgres_members) - 1,
+        is_early=node.cluster.general.early_failover,
+        **paths,
     )
-    return [*files.of_package(early_failover, LIBRARY), File(UNIT_FILE, unit)]
+    site_guard = site.pre_promote(node.cluster)
+    script = files.render("patroni/pgha-pre-promote.j2", site_guard=site_guard, **paths)
+    return [
+        File(PRE_PROMOTE, script, mode="755", check=HAS_PYTHON),
+        *files.of_package(early_failover, LIBRARY),
+        File(UNIT_FILE, unit),
+    ]

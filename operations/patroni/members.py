@@ -7,13 +7,12 @@ from pathlib import PurePosixPath
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts import sites
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
 from facts.postgresql import ProcessedBytes
 from operations import Commands, operation, packages
-from operations.patroni import early_failover
+from operations.patroni import early_failover, site
 from operations.util import files
 from operations.util.files import Directory, File
 from operations.util.reading import read
@@ -22,6 +21,7 @@ from pgha import wal
 from pgha.access import pg_hba, pg_ident
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
 from pgha.early_failover import fence
+from pgha.early_failover.settings import PRE_PROMOTE
 from pgha.patroni_config import bootstrap_configuration
 from pgha.safety import PatroniMember
 from pgha.secrets import Secrets
@@ -65,7 +65,7 @@ FEATURES = (Feature.QUORUM_VALIDATION, Feature.PASSWORD_UPDATE, Feature.QUIET_HE
 @operation("Configure Patroni")
 def configure(node: Node, secrets: Secrets) -> Commands:
     """Write Patroni's configuration, validated by Patroni itself, then start or reload Patroni."""
-    desired = desired_files(node, secrets)
+    desired = desired_files(node, secrets, node.cluster.has_gate)
     current = files.read(desired, [UNIT], also=[_hba_file(node.cluster), *links(node)])
     changed = files.differing(desired, current)
     for link in links(node):
@@ -154,7 +154,11 @@ def links(node: Node) -> list[str]:
     return [f"{home}/.config/patroni/patronictl.yaml" for home in homes]
 
 
-def desired_files(node: Node, secrets: Secrets) -> list[File | Directory]:
+def desired_files(node: Node, secrets: Secrets, has_gate: bool) -> list[File | Directory]:
+    """Return Patroni's files.
+
+    + has_gate: the service of `early_failover` is installed
+    """
     cluster = node.cluster
     key = f"{cluster.patroni.namespace}{cluster.general.name}/leader"
     wait_new_leader = files.render("patroni/pgha-wait-new-leader.j2", etcdctl=ETCDCTL, key=key)
@@ -177,13 +181,14 @@ def desired_files(node: Node, secrets: Secrets) -> list[File | Directory]:
                 data_dir=cluster.postgresql.data_dir,
                 fence=fence.FILE,
                 early_failover=early_failover.UNIT,
+                has_gate=has_gate,
             ),
         ),
-        _patroni_config(node, secrets),
+        _patroni_config(node, secrets, has_gate),
     ]
 
 
-def _patroni_config(node: Node, secrets: Secrets) -> File:
+def _patroni_config(node: Node, secrets: Secrets, has_gate: bool) -> File:
     cluster = node.cluster
     supports = {each.name.lower(): packages.supports(node, each) for each in FEATURES}
     content = files.render(
@@ -195,7 +200,7 @@ def _patroni_config(node: Node, secrets: Secrets) -> File:
         identity=ServiceIdentity("postgres", node.name),
         ca_file=CA_FILE,
         dynamic_configuration=bootstrap_configuration(cluster),
-        site_guard=sites.PROGRAM,
+        pre_promote=PRE_PROMOTE if has_gate else site.pre_promote(cluster),
         socket_dir=SOCKET_DIR,
         create_replica=CREATE_REPLICA,
         pg_rewind=PG_REWIND,

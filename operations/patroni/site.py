@@ -6,10 +6,10 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.as_owner import AS_OWNER
 from facts.sites import PROGRAM
 from operations import Commands, operation, packages
-from operations.util import files, services
+from operations.util import files, services, textfiles
 from operations.util.files import File
 from pgha import site_guard
-from pgha.cluster import Node
+from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.platforms import PATRONI_PYTHON
 from pgha.versions import Feature
@@ -28,6 +28,11 @@ def refuse_old_patroni(node: Node) -> None:
         )
 
 
+def pre_promote(cluster: Cluster) -> str:
+    """Return the command that refuses a promotion while the other site may write, or ""."""
+    return f"{PROGRAM} allow" if cluster.other else ""
+
+
 @operation("Install the guard of the sites")
 def install(node: Node) -> Commands:
     """Write the program. Call this before Patroni's configuration names it."""
@@ -43,8 +48,9 @@ def start(node: Node) -> Commands:
         desired = [*_program(node), unit]
         yield from services.apply(UNIT, desired, [file.path for file in desired], is_simple=True)
     elif UNIT_FILE in files.read([], also=[UNIT_FILE])["paths"]:
+        link = QuoteString(textfiles.path(node, "site"))
         yield StringCommand(
-            f"{AS_OWNER}systemctl disable --now {UNIT} && as_owner rm -f", QuoteString(_link(node)),
+            f"{AS_OWNER}systemctl disable --now {UNIT} && as_owner rm -f", link,
             f"&& rm -rf {PROGRAM} {LIBRARY} {STATE} {UNIT_FILE}",
         )  # fmt: skip
     else:
@@ -54,14 +60,7 @@ def start(node: Node) -> Commands:
 @operation("Export the lag between the sites")
 def export_metrics(node: Node) -> Commands:
     """Let node_exporter read the file that the service writes."""
-    if _link(node) in files.read([], also=[_link(node)])["paths"]:
-        host.noop("already exported")
-        return
-    yield StringCommand(f"{AS_OWNER}as_owner ln -sf {STATE}/metrics.prom", QuoteString(_link(node)))
-
-
-def _link(node: Node) -> str:
-    return f"{node.cluster.pgbackrest.metrics_path}/pgha_site.prom"
+    yield from textfiles.link(node, "site", f"{STATE}/metrics.prom")
 
 
 def _program(node: Node) -> list[File]:

@@ -128,7 +128,7 @@ def step(title: str, argument: str) -> Commands:  # noqa: ARG001  # the name of 
 @operation("Restart PostgreSQL under Patroni")
 def restart(node: Node, secrets: Secrets) -> Commands:
     """Stop the old service and start Patroni, in one command. Its files are ready before."""
-    desired = members.desired_files(node, secrets)
+    desired = members.desired_files(node, secrets, has_gate=False)  # the next deploy adds it
     yield from files.write(files.differing(desired, files.read(desired)))
     yield StringCommand(SCRIPT, "take-over")
 

@@ -21,7 +21,7 @@ from operations.util.screen import say
 from operations.util.wait import retry
 from pgha import sites
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
-from pgha.early_failover import fence
+from pgha.early_failover.status import VOTED
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
@@ -41,7 +41,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         "pgbackrest/pgha-archive-get.j2",
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
-        fence=fence.FILE,
+        voted=VOTED,
         other=cluster.other,
         site_config=site.CLIENT_CONFIG,
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",

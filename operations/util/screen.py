@@ -30,6 +30,7 @@ COMMANDS = {
     r"day2/rotate_certificates\.py": "pgha rotate certificates",
     r"day2/status\.py": "pgha status",
     r"day2/drift\.py": "pgha drift",
+    r"day2/failover\.py": "pgha failover",
     r"day2/destroy\.py": "pgha destroy",
     r"day2/remove\.py --data leaving=": "pgha remove ",
     r"day2/remove\.py": "pgha remove",

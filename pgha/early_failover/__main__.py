@@ -1,136 +1,189 @@
-"""The loop of the service: observe the primary, and take the steps of the protocol.
+"""The loop of the service: read etcd, and take the steps of the votes and of the gate.
 
-python3 -m early_failover PATRONI_CONFIG REPLICAS
+    python3 -m early_failover PATRONI_CONFIG FAILOVER
+
++ FAILOVER: "early", or "late" to wait for the TTL of the leader lock
 """
 
 import os
+import signal
 import socket
 import sys
+import threading
 import time
-from dataclasses import replace
-from http.client import HTTPException
+import traceback
+from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
-import yaml
-
-from . import probes, protocol
-from .etcd import Etcd
+from . import cancels, gate, nftables, pre_promote, probes, status, votes
+from .etcd import Etcd, EtcdError
 from .fence import Fence
-from .probes import PROBE_SECONDS
-from .protocol import LOCK, PART_OF_TTL, Keys, Member, Step
+from .gate import Position, Verdict
+from .keys import LOCK, Keys
+from .settings import Settings, split
+
+POLL_SECONDS = 0.5
 
 
 class Service:
-    """Reads Patroni's file again for each connection to etcd, so it follows rotations."""
-
-    def __init__(self, patroni_file: Path, replicas: int) -> None:
-        self.patroni_file, self.replicas = patroni_file, replicas
-        self.patroni: dict[str, Any] = yaml.safe_load(patroni_file.read_text())
-        self.name: str = self.patroni["name"]
-        self.port = _port(self.patroni["postgresql"]["connect_address"])
-        self.api_port = _port(self.patroni["restapi"]["connect_address"])
-        self.fence = Fence(self.port, [self.api_port, _port(self.patroni["etcd3"]["hosts"][0])])
-        self.etcd: Etcd | None = None
-        self.keys, self.lock_since = Keys(), time.monotonic()
-        self.failed_probes = self.failed_connections = 0
-        self.status = ""
+    def __init__(self, patroni_file: Path, is_early: bool) -> None:
+        self.settings, self.is_early = Settings(patroni_file), is_early
+        self.woken = threading.Event()
+        self.status, self.etcd = status.Status(), Etcd(self.woken.set)
+        port = self.settings.postgres.port
+        self.fence, self.was_unfenced = Fence(port), False
+        self.prober = probes.Prober(self.settings.api_port, port, self.woken.set)
+        self.keys, self.lock_since, self.failed_connections = Keys(), time.monotonic(), 0
+        # Of this member as a candidate: its position, and since when which pre_promote waits.
+        self.position: Position | None = None
+        self.waiting: list[tuple[float, socket.socket]] = []
 
     def run(self) -> None:
-        _notify("READY=1")
+        guard = cancels.Guard(lambda: (self.settings.postgres, self.settings.members))
+        threading.Thread(target=guard.run, daemon=True).start()
+        threading.Thread(target=self.listen, daemon=True).start()
+        status.notify("READY=1")
         while True:
-            _notify("WATCHDOG=1")
-            self.probe()
-            # etcd may be electing a leader now, and waiting for it would delay the next probes.
-            if 0 < self.unreachable < PART_OF_TTL * self.keys.ttl:
-                continue
+            status.notify("WATCHDOG=1")
+            self.woken.clear()
             try:
-                self.etcd = self.etcd or self.connect()
-                while self.step(self.etcd):
-                    pass
-                self.failed_connections = 0
-            except (OSError, HTTPException) as error:
-                self.etcd = None
+                self.step()
+            except EtcdError as error:
                 self.failed_connections += 1
-                if self.failed_connections > len(self.patroni["etcd3"]["hosts"]):
-                    self.report("off: etcd does not answer", f" ({error})")
+                if self.failed_connections <= len(self.settings.etcd_endpoints):
+                    continue
+                self.status.set("off: etcd does not answer", f" ({error})")
+            except OSError as error:
+                self.status.set(f"{status.FAILING}{error}")
+            self.woken.wait(POLL_SECONDS)
 
-    @property
-    def unreachable(self) -> float:
-        """Return for how long probes have failed. A pause of this host does not count."""
-        return self.failed_probes * PROBE_SECONDS
+    def listen(self) -> None:
+        Path(pre_promote.SOCKET).unlink(missing_ok=True)
+        with socket.socket(socket.AF_UNIX) as server:
+            server.bind(pre_promote.SOCKET)
+            server.listen()
+            while True:
+                client, _ = server.accept()
+                self.waiting.append((time.monotonic(), client))
+                self.woken.set()
 
-    def probe(self) -> None:
-        """Probe the primary. PostgreSQL may log each connection, so it is probed only in doubt."""
-        address = self.keys.leader_address
-        ports = [self.api_port, self.port] if self.failed_probes else [self.api_port]
-        if address and self.keys.leader != self.name and not probes.answers(address, ports):
-            self.failed_probes += 1
-        else:
-            self.failed_probes = 0
-            time.sleep(PROBE_SECONDS)
+    def step(self) -> None:
+        self.settings = self.settings.current()
+        if self.fence.repair():
+            self.was_unfenced = True
+            print("restored the fence, which something had removed from nftables")
+        waiting = self.waiting[:1]  # its verdict needs a read that begins after its request
+        # etcd may be electing a leader now. A request would time out, and delay the vote.
+        is_in_doubt = 0 < self.prober.unanswered < votes.PART_OF_TTL * self.keys.ttl
+        if is_in_doubt and not (waiting or self.etcd.has_changed):
+            return
+        keys = self.read()
+        state = self.vote(keys)
+        self.guard_promotion(keys)
+        for since, client in waiting:
+            self.answer(keys, client, time.monotonic() - since)
+        if reason := gate.obstacle(keys, len(self.settings.members)):
+            state = status.BLOCKED + reason
+        elif self.fence.addresses and keys.leader and not gate.is_settled(keys):
+            state = f"fenced: {keys.leader} is not the primary yet"
+        self.status.set(state)
 
-    def connect(self) -> Etcd:
-        """Connect to etcd: on this host first, on the primary's last."""
-        self.patroni = yaml.safe_load(self.patroni_file.read_text())
-        own = _host(self.patroni["restapi"]["connect_address"])
-        order = {self.keys.leader_address: 2, own: 0}
-        endpoints = sorted(self.patroni["etcd3"]["hosts"], key=lambda e: order.get(_host(e), 1))
-        return Etcd(self.patroni, endpoints[self.failed_connections % len(endpoints)])
-
-    def observe(self, etcd: Etcd) -> Member:
-        keys = etcd.read()
+    def read(self) -> Keys:
+        settings = self.settings
+        if not self.etcd.is_connected:  # to this host first, to the primary's last
+            order = {self.keys.leader_address: 2, settings.address: 0}
+            endpoints = sorted(settings.etcd_endpoints, key=lambda e: order.get(split(e)[0], 1))
+            self.etcd.connect(settings.patroni, endpoints[self.failed_connections % len(endpoints)])
+        keys = self.etcd.read()
         if keys[LOCK] != self.keys[LOCK]:
-            self.lock_since, self.failed_probes = time.monotonic(), 0
-        self.keys = keys
-        lock_age = time.monotonic() - self.lock_since
-        member = Member(self.name, self.replicas, lock_age, self.fence.address)
-        if not (self.failed_probes or member.fenced):
-            return member
-        own = probes.replication(f"{self.patroni['postgresql']['bin_dir']}/psql", self.port)
-        follows = own.is_primary if keys.leader == self.name else own.sender == keys.leader_address
-        return replace(member, unreachable=min(self.unreachable, own.idle), follows_leader=follows)
+            self.lock_since, self.position = time.monotonic(), None
+        self.keys, self.failed_connections = keys, 0
+        is_watched = self.is_early and keys.leader != settings.name
+        self.prober.watch(keys.leader_address if is_watched else "", keys[LOCK].revision)
+        return keys
 
-    def step(self, etcd: Etcd) -> bool:
-        """Take one step of the protocol; return whether the next one can follow at once."""
-        member = self.observe(etcd)
-        keys, step = self.keys, protocol.next_step(self.keys, member)
-        if step is Step.FENCE:
-            self.fence.set(keys.leader_address)
-            self.report(f"fenced: {keys.leader} is unreachable")
-        elif step is Step.VOTE:
-            etcd.commit(protocol.vote(keys, self.name), keys)
-        elif step is Step.RELEASE and etcd.commit(protocol.release(keys), keys):
-            print(f"released the leader lock of {keys.leader}: all replicas are fenced")
-        elif step is Step.LIFT or (
-            step is Step.WITHDRAW and etcd.commit(protocol.withdrawal(self.name), keys)
-        ):
-            self.fence.lift()
-        elif not member.fenced:
-            obstacle = protocol.obstacle(keys, member)
-            self.report(f"off: {obstacle}" if obstacle else f"on: watching {keys.leader}")
-        return step in (Step.FENCE, Step.VOTE)
+    def vote(self, keys: Keys) -> str:
+        """Take a step of the early failover, and return its state."""
+        settings = self.settings
+        voter = votes.Voter(
+            settings.name, len(settings.members) - 1, time.monotonic() - self.lock_since,
+            self.prober.unreachable, self.is_early and settings.has_gate,
+        )  # fmt: skip
+        step = votes.next_step(keys, voter)
+        if step is votes.Step.VOTE:
+            self.prober.give_up(etcd_port=split(settings.etcd_endpoints[0])[1])
+            Path(status.VOTED).touch()
+            self.etcd.commit(votes.vote(keys, settings.name), keys)
+        elif step is votes.Step.WITHDRAW:
+            self.etcd.commit(votes.withdrawal(settings.name), keys)
+        elif step is votes.Step.RELEASE and self.etcd.commit(votes.release(keys), keys):
+            print(f"released the leader lock of {keys.leader}: no replica reaches it")
+            self.etcd.revoke(keys[LOCK].lease)  # or its Patroni would take the lease for the lock
+        if obstacle := votes.obstacle(keys, voter):
+            return f"off: {obstacle}"
+        is_lost = voter.unreachable >= votes.PART_OF_TTL * keys.ttl
+        return f"voted: {keys.leader} is unreachable" if is_lost else f"on: watching {keys.leader}"
 
-    def report(self, status: str, detail: str = "") -> None:
-        """Log a new status, and show it in `systemctl status`."""
-        if status != self.status:
-            self.status = status
-            print(status + detail)
-            _notify(f"STATUS={status}")
+    def guard_promotion(self, keys: Keys) -> None:
+        """Take this member's steps of the gate."""
+        settings, postgres = self.settings, self.settings.postgres
+        may_lift = self.fence.addresses and (gate.is_settled(keys) or not keys.is_synchronous)
+        member = gate.Member(
+            settings.name, settings.members - {settings.address}, self.fence.addresses,
+            postgres.is_primary(), bool(may_lift) and postgres.sender() == keys.leader_address,
+            self.was_unfenced,
+        )  # fmt: skip
+        step = gate.next_step(keys, member)
+        if step is gate.Step.STOP and postgres.stop():
+            print("stopped PostgreSQL: another member has replaced it as the primary")
+        elif step is gate.Step.RECORD:
+            self.etcd.commit(gate.record(settings.name, postgres.position()), keys)
+        elif step is gate.Step.FENCE:
+            self.fence.set(gate.fence_of(keys, member))
+            self.woken.set()
+        elif step is gate.Step.REPORT and (position := postgres.position()):
+            self.etcd.commit(gate.report(keys, settings.name, position), keys)
+            self.was_unfenced = False
+        elif step is gate.Step.LIFT:
+            self.fence.set(frozenset())
+        elif keys.leader == settings.name and not gate.is_settled(keys):
+            self.position = self.position or postgres.position()  # while Patroni gets ready
+
+    def answer(self, keys: Keys, client: socket.socket, waited: float) -> None:
+        """Give pre_promote its verdict, as soon as there is one."""
+        name, members = self.settings.name, len(self.settings.members)
+        verdict = gate.verdict(keys, name, self.position, members, waited)
+        if not verdict.passes and (verdict.passes is False or waited > POLL_SECONDS):
+            self.position = self.settings.postgres.position()  # it may have received more
+            verdict = gate.verdict(keys, name, self.position, members, waited)
+        is_late = verdict.passes is False or waited >= gate.REPORT_SECONDS
+        if not verdict.passes and is_late and keys.leader == name:
+            if pre_promote.is_accepted():
+                verdict = Verdict(True, f"a loss of commits was accepted, since {verdict.reason}")
+            elif gate.obstacle(keys, members) != verdict.reason:
+                self.etcd.commit(gate.refusal(verdict.reason), keys)
+        if verdict.passes is None:
+            return
+        if verdict.passes and not self.etcd.commit(gate.passage(keys, name), keys):
+            self.woken.set()
+            return
+        self.waiting.pop(0)
+        with suppress(OSError), client:  # Patroni ends pre_promote when it loses the lock
+            outcome = pre_promote.PASSED if verdict.passes else pre_promote.REFUSED
+            client.sendall(f"{outcome}{verdict.reason}".encode())
 
 
-def _notify(message: str) -> None:
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
-        systemd.sendto(message.encode(), os.environ["NOTIFY_SOCKET"])
-
-
-def _host(endpoint: str) -> str:
-    return endpoint.rpartition(":")[0]
-
-
-def _port(endpoint: str) -> int:
-    return int(endpoint.rpartition(":")[2])
+def _crash(failure: threading.ExceptHookArgs) -> None:
+    """End the service if one of its threads fails, so that systemd restarts it."""
+    traceback.print_exception(failure.exc_value)
+    os._exit(1)
 
 
 if __name__ == "__main__":
-    Service(Path(sys.argv[1]), int(sys.argv[2])).run()
+    threading.excepthook = _crash
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    try:
+        Service(Path(sys.argv[1]), sys.argv[2] == "early").run()
+    finally:  # only the fence outlasts the service
+        nftables.load(cancels.TABLE, "")
+        nftables.load(probes.TABLE, "")

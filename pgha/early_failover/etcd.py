@@ -1,43 +1,73 @@
 """Transactions of etcd, through its JSON gateway and with Patroni's login."""
 
 import json
+import socket
 import ssl
+import time
 from base64 import b64decode, b64encode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import closing, suppress
 from http import HTTPStatus
-from http.client import HTTPSConnection
+from http.client import HTTPException, HTTPResponse, HTTPSConnection
+from threading import Thread
 from typing import Any
 
-from .protocol import CONFIG, LOCK, MEMBERS, SYNC, VOTES, Key, Keys, Transaction
+from .keys import CONFIG, GATE, LOCK, MEMBERS, SYNC, VOTES, Key, Keys, Transaction
 
-TIMEOUT_SECONDS = 1.0
+# A request that etcd has passed on to a lost leader is never answered, so waiting is short. It gets
+# longer while etcd is slow, or no request would succeed.
+LEAST_SECONDS, MOST_SECONDS = 1.0, 10.0
+
+
+class EtcdError(Exception):
+    """etcd has not answered, or has refused a request."""
 
 
 class Etcd:
-    """A connection to one member of etcd. Any failure raises OSError or HTTPException."""
+    """A client of etcd. After an EtcdError, it has to connect again.
 
-    def __init__(self, patroni: Mapping[str, Any], endpoint: str) -> None:
+    + on_change: called from another thread when the lock, a vote or a key of the gate changes.
+      `has_changed` is true from then until the next read.
+    """
+
+    def __init__(self, on_change: Callable[[], object]) -> None:
+        self._on_change, self._timeout = on_change, LEAST_SECONDS
+        self._prefix, self._headers = "", dict[str, str]()
+        self._connections: list[HTTPSConnection] = []
+        self.has_changed = False
+
+    @property
+    def is_connected(self) -> bool:
+        return bool(self._connections)
+
+    def connect(self, patroni: Mapping[str, Any], endpoint: str) -> None:
         settings = patroni["etcd3"]
-        context = ssl.create_default_context(cafile=settings["cacert"])
-        context.load_cert_chain(settings["cert"], settings["key"])
-        self._prefix = f"{patroni['namespace']}{patroni['scope']}/"
-        self._connection = HTTPSConnection(endpoint, timeout=TIMEOUT_SECONDS, context=context)
-        self._headers: dict[str, str] = {}
+        try:
+            context = ssl.create_default_context(cafile=settings["cacert"])
+            context.load_cert_chain(settings["cert"], settings["key"])
+        except OSError as error:
+            raise EtcdError(error) from None
+        self._prefix, self._headers = f"{patroni['namespace']}{patroni['scope']}/", {}
+        self._connections = [HTTPSConnection(endpoint, context=context) for _ in range(2)]
         login = {"name": settings["username"], "password": settings["password"]}
-        self._headers["Authorization"] = self._post("auth/authenticate", login)["token"]
+        self._headers = {"Authorization": self._post("auth/authenticate", login)["token"]}
+        Thread(target=self._watch, args=[self._connections[1]], daemon=True).start()
 
     def read(self) -> Keys:
         """Return the current keys. A member without a quorum does not answer."""
+        self.has_changed = False
         ranges = [{"key": self._key(name)} for name in (LOCK, SYNC, CONFIG)]
         ranges += [
             {"key": self._key(folder), "range_end": self._key(f"{folder[:-1]}0")}  # "0" follows "/"
-            for folder in (MEMBERS, VOTES)
+            for folder in (MEMBERS, VOTES, GATE)
         ]
         answer = self._post("kv/txn", {"success": [{"request_range": each} for each in ranges]})
         return Keys(
             {
                 _decode(item["key"]).removeprefix(self._prefix): Key(
-                    _decode(item.get("value", "")), int(item["mod_revision"])
+                    _decode(item.get("value", "")),
+                    int(item["mod_revision"]),
+                    int(item.get("lease", 0)),
                 )
                 for response in answer["responses"]
                 for item in response["response_range"].get("kvs", [])
@@ -58,16 +88,50 @@ class Etcd:
         ]
         return bool(self._post("kv/txn", {"compare": compare, "success": changes}).get("succeeded"))
 
+    def revoke(self, lease: int) -> None:
+        self._post("kv/lease/revoke", {"ID": lease})
+
+    def _watch(self, connection: HTTPSConnection) -> None:
+        """Report changes until the connection ends. The service also polls, but that is slower."""
+        # In the order of the alphabet, these are all keys but those that change in each loop.
+        keys = {"key": self._key(VOTES), "range_end": self._key(f"{LOCK}\0")}
+        with suppress(OSError, HTTPException, ValueError), closing(connection):
+            for line in self._request(connection, "watch", {"create_request": keys}):
+                self.has_changed |= b'"events"' in line
+                self._on_change()
+
     def _key(self, name: str) -> str:
         return _encode(self._prefix + name)
 
     def _post(self, path: str, request: Mapping[str, Any]) -> dict[str, Any]:
-        self._connection.request("POST", f"/v3/{path}", json.dumps(request).encode(), self._headers)
-        response = self._connection.getresponse()
-        text = response.read().decode()
+        connection, began = self._connections[0], time.monotonic()
+        connection.timeout = self._timeout
+        try:
+            if connection.sock:
+                connection.sock.settimeout(self._timeout)
+            return dict(json.load(self._request(connection, path, request)))
+        except (OSError, HTTPException, ValueError) as error:
+            self._disconnect()
+            raise EtcdError(error) from None
+        finally:
+            took = time.monotonic() - began
+            self._timeout = min(max(LEAST_SECONDS, 2 * took), MOST_SECONDS)
+
+    def _request(
+        self, connection: HTTPSConnection, path: str, request: Mapping[str, Any]
+    ) -> HTTPResponse:
+        connection.request("POST", f"/v3/{path}", json.dumps(request).encode(), self._headers)
+        response = connection.getresponse()
         if response.status != HTTPStatus.OK:
-            raise ConnectionError(text.strip())
-        return dict(json.loads(text))
+            raise ConnectionError(response.read().decode().strip())
+        return response
+
+    def _disconnect(self) -> None:
+        requests, watch = self._connections
+        self._connections = []
+        requests.close()
+        with suppress(OSError, AttributeError):  # it may have ended, or not have begun
+            watch.sock.shutdown(socket.SHUT_RDWR)
 
 
 def _encode(text: str) -> str:

@@ -1,29 +1,90 @@
-"""Signs of life from the primary: answers of its host, and WAL."""
+"""Signs of life from the primary's host. Its kernel gives them, even if the host is overloaded."""
 
+import os
 import socket
-import subprocess
+import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from errno import ECONNREFUSED, EINPROGRESS
+from pathlib import Path
 from select import select
-from typing import NamedTuple
+from threading import Thread
 
-from .fence import MARK
+from . import nftables
 
 PROBE_SECONDS = 0.5
-QUERY = """
-SELECT pg_is_in_recovery(), CASE status WHEN 'streaming' THEN sender_host END,
-       coalesce(extract(epoch FROM now() - last_msg_receipt_time)::float, 'infinity')
-FROM (SELECT) AS one LEFT JOIN pg_stat_wal_receiver ON true
+TABLE = "inet pgha_election"
+# The probes have this mark, and pass.
+MARK = 0x70676861
+# Patroni's election would wait two seconds for the lost host's Patroni, and longer for its etcd.
+# The rule expires, since an election may need that host when it has returned.
+RULES = """
+    set lost {{ type ipv4_addr; timeout 10s; elements = {addresses}; }}
+    chain output {{
+        type filter hook output priority 0;
+        meta mark != {mark} ip daddr @lost tcp dport {{ {ports} }} reject with tcp reset
+    }}
 """
+CONNECTIONS, ESTABLISHED = Path("/proc/net/tcp"), "01"
+
+
+class Prober:
+    """Probes one host in a thread of its own.
+
+    + on_failure: called after each probe that has failed
+    """
+
+    def __init__(self, api_port: int, port: int, on_failure: Callable[[], object]) -> None:
+        self._api_port, self._port, self._on_failure = api_port, port, on_failure
+        self._target, self._failures, self._given_up = ("", 0), 0, ""
+        Thread(target=self._run, daemon=True).start()
+
+    def watch(self, address: str, lock: int) -> None:
+        """Probe the host that has this revision of the lock; without an address, none."""
+        if (address, lock) != self._target:
+            self._target, self._failures = (address, lock), 0
+
+    @property
+    def unanswered(self) -> float:
+        """Return for how long new connections have failed. A pause of this host does not count."""
+        return self._failures * PROBE_SECONDS
+
+    @property
+    def unreachable(self) -> float:
+        """Return the same, but 0 while the connection for replication works.
+
+        A firewall that reloads, or has no room for more connections, drops only new ones.
+        """
+        if not self._failures:
+            return 0.0
+        table = CONNECTIONS.read_text()
+        return 0.0 if is_acknowledged(table, self._target[0], self._port) else self.unanswered
+
+    def give_up(self, etcd_port: int) -> None:
+        """Let requests to Patroni and etcd there fail at once: for 10 s, or until it answers."""
+        self._given_up = self._target[0]
+        addresses, ports = nftables.address_set([self._given_up]), f"{self._api_port}, {etcd_port}"
+        nftables.load(TABLE, RULES.format(addresses=addresses, mark=MARK, ports=ports))
+
+    def _run(self) -> None:
+        while True:
+            target = self._target
+            # PostgreSQL may log each connection, so it is probed only in doubt.
+            ports = [self._api_port, self._port] if self._failures else [self._api_port]
+            if target[0] and not answers(target[0], ports):
+                self._failures += target == self._target
+                self._on_failure()
+            else:
+                self._failures = 0
+                if target[0] and target[0] == self._given_up:
+                    self._given_up = ""
+                    nftables.load(TABLE, "")
+                time.sleep(PROBE_SECONDS)
 
 
 def answers(address: str, ports: Sequence[int]) -> bool:
-    """Return whether a host accepts or refuses a connection; a failure takes PROBE_SECONDS.
-
-    Its kernel does that, even if the host is overloaded or its services restart.
-    """
+    """Return whether a host accepts or refuses a connection; a failure takes PROBE_SECONDS."""
     end, alive = time.monotonic() + PROBE_SECONDS, (0, ECONNREFUSED)
     with ExitStack() as stack:
         waiting = []
@@ -43,23 +104,15 @@ def answers(address: str, ports: Sequence[int]) -> bool:
     return False
 
 
-class Replication(NamedTuple):
-    """The state of this host's PostgreSQL.
+def is_acknowledged(table: str, address: str, port: int) -> bool:
+    """Return whether this user has connections to a port, and none has to repeat its packets.
 
-    + sender: the address that it streams from, or ""
-    + idle: seconds since the last message from there; 0 unless it is a running replica
+    A replica sends its status every second (wal_receiver_status_interval), also without new WAL.
+
+    + table: the content of CONNECTIONS
     """
-
-    is_primary: bool = False
-    sender: str = ""
-    idle: float = 0.0
-
-
-def replication(psql: str, port: int) -> Replication:
-    command = [psql, "-XAtq", "-p", str(port), "-d", "connect_timeout=2", "-c", QUERY]
-    try:
-        output = subprocess.check_output(command, text=True, stderr=subprocess.DEVNULL, timeout=3)
-    except (OSError, subprocess.SubprocessError):
-        return Replication()
-    in_recovery, sender, idle = output.strip().split("|")
-    return Replication(False, sender, float(idle)) if in_recovery == "t" else Replication(True)
+    peer = f"{int.from_bytes(socket.inet_aton(address), sys.byteorder):08X}:{port:04X}"
+    rows = (line.split() for line in table.splitlines()[1:])
+    wanted = (peer, ESTABLISHED, str(os.getuid()))
+    retransmissions = [int(row[6], 16) for row in rows if (row[2], row[3], row[7]) == wanted]
+    return bool(retransmissions) and not any(retransmissions)

@@ -21,6 +21,7 @@ OF_SCRIPTS = {
     "day2/destroy.py": ("delete_backups", "confirm"),
     "day2/drift.py": DEPLOY,
     "day2/drill.py": ("fault", "confirm"),
+    "day2/failover.py": ("candidate", "confirm"),
     "day2/reboot.py": ("reboot_host", "max_transaction_seconds"),
     "day2/remove.py": ("leaving", "leaving_group"),
     "day2/restore.py": ("target", "repository", "confirm"),

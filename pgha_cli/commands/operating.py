@@ -48,6 +48,23 @@ def switchover(name: str | None) -> None:
 
 
 @command(HEADING)
+@click.argument("name", metavar="[HOST]", required=False)
+@click.option("--preview", is_flag=True, help="Only say what can be lost.")
+@options("confirm")
+def failover(name: str | None, preview: bool, confirm: str | None) -> None:
+    """Promote a replica although commits may be lost.
+
+    Use it if no member is promoted, and the one with the last commits is lost for good. By default,
+    the replica with the most WAL becomes the primary. It asks for the cluster's name first.
+
+    \b
+        pgha failover
+    """
+    data = {"candidate": name and host(name), "confirm": confirm}
+    run("day2/failover.py", data, *["--dry"] * preview)
+
+
+@command(HEADING)
 @click.argument("name", metavar="HOST")
 @click.option("-y", "--yes", is_flag=True, help="Do not ask, even for the primary.")
 def restart(name: str, yes: bool) -> None:

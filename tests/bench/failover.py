@@ -22,7 +22,7 @@ from random import Random
 
 from chaos import archive, baseline, catalogue
 from chaos.catalogue import FAULTS, Fault
-from chaos.steps import Step, in_order, shell
+from chaos.steps import in_order, set_early_failover
 from chaos.trial import RECOVERY, Trial
 from tests.bench import failover_page
 from tests.bench.deploy import TESTBED, BenchError, attempt, run_testbed, say
@@ -114,14 +114,10 @@ def run_trial(kind: str, random: Random) -> Trial:
 def without_early_failover(fault: Fault) -> Fault:
     """Return a fault of the primary's host during which the replicas wait for the TTL."""
 
-    def on_replicas(action: str) -> Step:
-        command = shell(f"systemctl {action} pgha-early-failover")
-        return lambda target, hosts: command(target, [*{*target.names("postgres")} - {*hosts}])
-
     return replace(
         fault,
-        prepare=in_order(fault.prepare, on_replicas("stop")),
-        recover=in_order(on_replicas("start"), fault.recover),
+        prepare=in_order(fault.prepare, set_early_failover(False)),
+        clean_up=in_order(fault.clean_up, set_early_failover(True)),
     )
 
 

@@ -233,6 +233,14 @@ def test_alerts_about_a_lost_primary() -> None:
         wait_for(f"ServiceDown {others[0]}", "NoServerForReads", "NoSynchronousStandby")
         stack.enter_context(fault(primary, *stop))
         wait_for("NoPrimary", "NoServerForWrites")
+        bed.on(others[0], stop[1])
+        wait_for("NoMemberIsPromoted")  # the primary has committed alone
+
+
+def test_alert_about_the_gate() -> None:
+    node, unit = replicas()[0], "pgha-early-failover"
+    with sensitive_rules(), fault(node, f"systemctl stop {unit}", f"systemctl start {unit}"):
+        wait_for(f"GateDown {node}")
 
 
 def test_alerts_about_etcd() -> None:

@@ -14,14 +14,11 @@ import pytest
 
 from chaos import clients, invariants, steps
 from operations.patroni.early_failover import LIBRARY, UNIT
-from pgha.early_failover import fence
 from tests.e2e import deadlines
 from tests.e2e import testbed as bed
 from tests.testbed import control
 
 MINUTES = float(os.environ.get("PGHA_MINUTES", 0))
-# Whether the rules of the fence are in the kernel: the primary's port refuses a connection.
-IS_BLOCKED = "timeout 2 bash -c ': </dev/tcp/{}/5432' 2>&1 | grep -q refused && echo yes"
 
 
 def status(node: str) -> str:
@@ -39,8 +36,9 @@ def logged(since: float, start: str) -> list[str]:
     return [line for line in lines if line.startswith(start)]
 
 
-def is_blocked(node: str, primary: str) -> bool:
-    return bool(bed.on(node, IS_BLOCKED.format(bed.HOSTS[primary].address), check=False))
+def promotions(since: float, nodes: list[str]) -> list[str]:
+    journal = f"journalctl -q -o cat -u patroni --since @{since:.3f} | grep 'promotion allowed'"
+    return [line for node in nodes for line in bed.on(node, journal, check=False).splitlines()]
 
 
 @pytest.fixture
@@ -66,18 +64,19 @@ def test_replicas_release_the_lock_of_a_lost_primary(watched) -> None:
     (primary, replicas), began = watched, time.time()
     with partition(steps.isolate(), primary):
         bed.wait_until("a release", lambda: logged(began, "released"), deadlines.REJOIN)
-        wait_status(replicas, "off:")
-        assert not [node for node in replicas if is_blocked(node, primary)]
-    assert len(logged(began, f"fenced: {primary}")) == len(replicas)
+        bed.wait_until("a promotion", lambda: promotions(began, replicas), deadlines.FAILOVER)
+    assert len(logged(began, f"voted: {primary}")) == len(replicas)
+    assert promotions(began, replicas)[0].endswith(f"has all WAL of {', '.join(replicas)}")
     bed.wait_until("another primary", lambda: bed.primary() in replicas, deadlines.REJOIN)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("action", ["start", "stop"], ids=["early", "after the TTL"])
-def test_an_isolated_primary_steps_down_by_itself(watched, action: str) -> None:
+@pytest.mark.parametrize("is_early", [True, False], ids=["early", "after the TTL"])
+def test_an_isolated_primary_steps_down_by_itself(watched, is_early: bool) -> None:
     """Print for how long it answers as a primary."""
-    primary, replicas = watched
-    steps.shell(f"systemctl {action} {UNIT}")(bed.TARGET, replicas)
+    primary, _ = watched
+    if not is_early:
+        steps.set_early_failover(False)(bed.TARGET, [])
     role = "cd / && runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"
     try:
         with partition(steps.isolate(), primary):
@@ -86,32 +85,29 @@ def test_an_isolated_primary_steps_down_by_itself(watched, action: str) -> None:
             print(f"it answered as a primary for {time.time() - began:.1f} s")
             bed.wait_until("a replica", lambda: bed.on(primary, role, check=False) == "t")
     finally:
-        steps.shell(f"systemctl start {UNIT}")(bed.TARGET, replicas)
+        steps.set_early_failover(True)(bed.TARGET, [])
 
 
 @pytest.mark.long
-def test_a_fence_survives_a_reboot_and_ends_when_the_primary_is_back(watched) -> None:
-    (primary, (replica, *_)), began = watched, time.time()
-    with partition(steps.isolate_from_one_replica, primary):
-        wait_status([replica], "fenced:")
-        assert is_blocked(replica, primary)
-        bed.on(replica, f"systemctl disable --now {UNIT}")
-        bed.docker("restart", "--time", "0", bed.container(replica))
-    failures = "systemctl show --value --property NRestarts patroni"
-    bed.wait_until("Patroni to fail", lambda: bed.on(replica, failures, check=False) > "1")
-    assert not bed.on(replica, "pgrep -x postgres", check=False)
-    bed.on(replica, f"systemctl enable --now {UNIT}")
-    wait_status([replica], "on:")
-    assert bed.on(replica, f"test -e {fence.FILE} || echo gone") == "gone"
-    assert (bed.primary(), logged(began, "released")) == (primary, [])
+def test_a_firewall_that_drops_only_new_connections_causes_no_vote(watched) -> None:
+    """firewalld does that while it reloads. Without writes, no WAL arrives meanwhile."""
+    (primary, replicas), began = watched, time.time()
+    rule = "type filter hook input priority -10; iifname != lo ct state new drop;"
+    with partition(
+        steps.shell(steps.nft(f"table {steps.TABLE} {{ chain new {{ {rule} }}; }}")), primary
+    ):
+        connect = f"timeout 12 bash -c ': </dev/tcp/{bed.HOSTS[primary].address}/8008'; echo $?"
+        assert bed.on(replicas[0], connect) == "124"
+    assert logged(began, "voted") == []
 
 
 @pytest.mark.long
-def test_the_setting_removes_the_service_and_brings_it_back(cluster: None) -> None:
-    off = ("--data", "phases=patroni", "--data", "cluster_early_failover=False")
-    assert "Configure early failover" in str(bed.deploy(*off).changes)
-    for node in bed.NODES:
-        assert not bed.on(node, f"ls -d {LIBRARY}; pgrep -f '[m] early_failover'", check=False)
+def test_the_settings_turn_the_votes_off_and_remove_the_service(cluster: None) -> None:
+    bed.deploy("--data", "phases=patroni", "--data", "cluster_early_failover=False")
+    wait_status([node for node in bed.NODES if node != bed.primary()], "off: it is turned off")
+    bed.deploy("--data", "phases=patroni", "--data", "cluster_durability=async")
+    traces = f"ls -d {LIBRARY}; pgrep -f '[m] early_failover'; grep pre_promote /etc/patroni/*.yml"
+    assert [bed.on(node, traces, check=False) for node in bed.NODES] == ["", "", ""]
     bed.deploy("--data", "phases=patroni")
     steps.wait_for_early_failover(bed.TARGET, [bed.primary()])
 
@@ -153,7 +149,7 @@ def rolling_deploy(_: str) -> None:
 
 
 @pytest.mark.long
-def test_disturbances_cause_no_fence(cluster: None, tmp_path) -> None:
+def test_disturbances_cause_no_vote(cluster: None, tmp_path) -> None:
     began, counts = time.time(), Counter[str]()
     harmless = [lose_packets, slow_disk, lose_packets, overload, lose_packets, restart]
     plan = replace(control.load_plan(bed.NAME), nodes={}, read=None)
@@ -167,5 +163,5 @@ def test_disturbances_cause_no_fence(cluster: None, tmp_path) -> None:
                 assert disturb not in harmless or bed.primary() == primary, disturb.__name__
                 counts[disturb.__name__] += 1
     print(f"{(time.time() - began) / 60:.0f} minutes: {dict(counts)}")
-    assert logged(began, "fenced") == []
+    assert logged(began, "voted") == []
     assert invariants.lost_writes(result.writes, result.stored) == []

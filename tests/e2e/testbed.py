@@ -63,8 +63,9 @@ command = control.pyinfra
 def pyinfra(*arguments: str) -> Run:
     """Run pyinfra in the repository's root, and wait for its end."""
     process = subprocess.run(
-        command(*arguments), cwd=ROOT, capture_output=True, text=True, timeout=deadlines.DEPLOY
-    )
+        command(*arguments), cwd=control.product(), capture_output=True, text=True,
+        timeout=deadlines.DEPLOY,
+    )  # fmt: skip
     return Run(process.returncode, process.stdout, process.stderr)
 
 

@@ -63,6 +63,25 @@ def pyinfra(*arguments: str) -> list[str]:
     return [sys.executable, "-m", "pyinfra", INVENTORY, *arguments]
 
 
+def product() -> Path:
+    """Return the folder of the version under test: this one, or the commit in PGHA_RELEASE."""
+    commit = os.environ.get("PGHA_RELEASE")
+    return release(commit) if commit else ROOT
+
+
+def release(commit: str) -> Path:
+    """Return a folder with the files of an earlier commit, which uses the same testbeds."""
+    folder = STATE / "releases" / commit
+    if not (folder / STATE.name).exists():
+        folder.mkdir(parents=True, exist_ok=True)
+        files = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True)
+        if files.returncode != 0:
+            raise TargetError(f"this clone lacks the commit {commit}: run git fetch --unshallow")
+        subprocess.run(["tar", "-x"], cwd=folder, input=files.stdout, check=True)
+        (folder / STATE.name).symlink_to(STATE)
+    return folder
+
+
 def docker_exec(container: str, command: str, user: str = "root") -> list[str]:
     """Return the command that runs a shell command in a container."""
     return ["docker", "exec", "-i", "-u", user, container, "bash", "-c", command]
@@ -88,7 +107,8 @@ class DockerControl:
 
     def pyinfra(self, *arguments: str) -> None:
         environment = {"PGHA_TESTBED": self.testbed}
-        _run(pyinfra(*arguments), " ".join(arguments), PYINFRA_SECONDS, environment=environment)
+        command, what = pyinfra(*arguments), " ".join(arguments)
+        _run(command, what, PYINFRA_SECONDS, environment=environment, folder=product())
 
 
 def _run(
@@ -97,10 +117,11 @@ def _run(
     seconds: float,
     stdin: str = "",
     environment: Mapping[str, str] | None = None,
+    folder: Path = ROOT,
 ) -> str:
     try:
         process = subprocess.run(
-            command, cwd=ROOT, env={**os.environ, **(environment or {})},
+            command, cwd=folder, env={**os.environ, **(environment or {})},
             input=stdin, capture_output=True, text=True, timeout=seconds,
         )  # fmt: skip
     except subprocess.TimeoutExpired:

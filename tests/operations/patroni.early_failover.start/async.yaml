@@ -1,4 +1,4 @@
 cluster: {cluster_durability: async}
 facts:
   FilesAndUnits: {paths: none}
-noop: failovers wait for the leader lock to expire
+noop: commits do not wait for replicas

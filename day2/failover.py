@@ -1,0 +1,20 @@
+"""Promote a member although commits may be lost: the member that has them is lost for good.
+
+    pyinfra inventory.py day2/failover.py --dry
+    pyinfra inventory.py day2/failover.py -y --data candidate=node2 --data confirm=shop
+
+Without a candidate, the replica with the most WAL becomes the primary. This refuses to run while
+there is a primary. It says what can be lost, and asks for the cluster's name.
+"""
+
+from operations import failover, preflight, run, status
+from operations.preflight.confirm import require_confirmation
+
+node, _ = preflight.check_running("a failover changes the cluster")
+candidate = run.options().candidate
+
+if run.first_of(node.cluster.hosts):
+    require_confirmation(node.cluster.general.name, failover.consequences(node, candidate))
+failover.promote(node=node, candidate=candidate)
+run.barrier("check the cluster")
+status.deploy(node)

@@ -1,0 +1,48 @@
+"""Whether a failover would find every commit."""
+
+from collections.abc import Mapping
+
+from facts.gate import Gate, GateState
+from operations.checks.result import NOTHING, CheckResult, result
+from operations.failover import BLOCKED_HINT
+from operations.util.reading import read
+from pgha.cluster import Cluster, Node
+from pgha.early_failover.status import FAILING, UNIT
+from pgha.secrets import Secrets
+
+
+def collect(node: Node, _: Secrets) -> object:
+    return (node.cluster.has_gate and read(GateState, **node.server)) or NOTHING
+
+
+def evaluate(cluster: Cluster, members: Mapping[str, Gate]) -> CheckResult:
+    """Each member runs the gate for promotions, and only members confirm commits.
+
+    Without its service, a member cannot be promoted, and its commits cannot be counted. A failover
+    does not look for commits on other standbys, such as a subscriber with the name of a member. The
+    check runs only if commits wait for replicas.
+    Do: Deploy to start the service. If it reports that no member is promoted, see "No member is
+    promoted" in docs/failover.md.
+    """
+    if obstacles := [gate.obstacle for gate in members.values() if gate.obstacle]:
+        return CheckResult("failed", obstacles[0], BLOCKED_HINT)
+    problems = [
+        f"{UNIT} on {name} is {gate.status if gate.is_active else 'not running'}"
+        for name, gate in members.items()
+        if not gate.is_active or gate.status.startswith(FAILING)
+    ]
+    known = [[member.address, member.name] for member in cluster.postgres_members]
+    foreign = [each for gate in members.values() for each in gate.confirming if each not in known]
+    if foreign and not problems:
+        address, name = foreign[0]
+        return CheckResult(
+            "warning",
+            f"{name!r} at {address or 'a local socket'} confirms commits, but is no member",
+            "Only the primary may have these commits. Bring a replica back, or give this standby"
+            " an application_name that no member has.",
+        )
+    return result(
+        f"{', '.join(members)} refuse a promotion that would lose a commit",
+        problems,
+        f"Look at `journalctl -u {UNIT}` there. A deploy starts the service.",
+    )

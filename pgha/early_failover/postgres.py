@@ -1,0 +1,109 @@
+"""This host's PostgreSQL. Its role and its position are read from the disk.
+
+A server that has crashed reports only how far it has replayed its WAL again, and one that is
+stopped or frozen reports nothing.
+"""
+
+import os
+import re
+import signal
+import struct
+import subprocess
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+from .gate import Position
+
+# Of a page of WAL: magic number, flags, timeline, and the position of the page.
+PAGE_HEADER = struct.Struct("=HHIQ")
+SEGMENT = re.compile(r"[0-9A-F]{24}")
+END = re.compile(r"WAL statistics between \S+ and (\w+)/(\w+):")
+SENDER = "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'"
+COMMAND_SECONDS = 20
+
+
+@dataclass(frozen=True)
+class Postgres:
+    bin_dir: str
+    data_dir: Path
+    port: int
+
+    @property
+    def psql(self) -> list[str]:
+        login = f"port={self.port} connect_timeout=2 application_name=pgha-early-failover"
+        return [f"{self.bin_dir}/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-d", login]
+
+    def is_primary(self) -> bool:
+        """Return whether it runs as a primary that may still write WAL."""
+        pid, status = self._postmaster()
+        if not pid or os.path.lexists(self.data_dir / "standby.signal"):
+            return False
+        # After its last checkpoint, it may wait for the archive for minutes.
+        control = self._run("pg_controldata", self.data_dir) if status == "stopping" else ""
+        return not re.search(r"cluster state: +shut down$", control, re.MULTILINE)
+
+    def stop(self) -> bool:
+        """End all sessions at once, unless it is stopping already; return whether this did.
+
+        Its Patroni starts it again, as a replica.
+        """
+        pid, status = self._postmaster()
+        if pid and status == "ready":
+            os.kill(pid, signal.SIGQUIT)
+        return bool(pid) and status == "ready"
+
+    def sender(self) -> str:
+        """Return the address that it streams from, or ""."""
+        with suppress(OSError, subprocess.SubprocessError):
+            done = subprocess.run([*self.psql, "-c", SENDER], capture_output=True, timeout=3)
+            return done.stdout.decode().strip()
+        return ""
+
+    def position(self) -> Position | None:
+        """Return where the last complete record of WAL ends, or None if that is unknown."""
+        try:
+            # While a member is re-created, its disk does not show what it has confirmed.
+            (self.data_dir / "global/pg_control").stat()
+            if (self.data_dir / "backup_label").exists():
+                return None
+            last = ""
+            # No record begins in the last segments if a long one ends there.
+            for first in self._used_segments():
+                last = last if last[:8] == first[:8] else first
+                wal = self.data_dir / "pg_wal"
+                if end := END.search(self._run("pg_waldump", "--stats", "-p", wal, first, last)):
+                    return Position(int(first[:8], 16), int(end[1], 16) << 32 | int(end[2], 16))
+        except OSError:
+            pass
+        return None
+
+    def _used_segments(self) -> Iterator[str]:
+        """Yield the names of segments, the last one first, without those that wait to be reused."""
+        for path in sorted((self.data_dir / "pg_wal").iterdir(), reverse=True):
+            if SEGMENT.fullmatch(path.name):
+                with suppress(FileNotFoundError, struct.error), path.open("rb", 0) as file:
+                    *_, position = PAGE_HEADER.unpack(file.read(PAGE_HEADER.size))
+                    high, number = int(path.name[8:16], 16), int(path.name[16:], 16)
+                    if position == (high << 32) + number * os.fstat(file.fileno()).st_size:
+                        yield path.name
+
+    def _postmaster(self) -> tuple[int, str]:
+        """Return the process and its status; 0 if it does not run. A reboot leaves the file."""
+        with suppress(FileNotFoundError, ProcessLookupError, ValueError):
+            pid, *lines = (self.data_dir / "postmaster.pid").read_text().splitlines()
+            if Path(f"/proc/{pid}/comm").read_text().strip() in ("postgres", "postmaster"):
+                return int(pid), "".join(lines[6:7]).strip()
+        return 0, ""
+
+    def _run(self, program: str, *arguments: str | Path) -> str:
+        """Return what a program prints. pg_waldump always ends with an error at the end of WAL."""
+        command = [f"{self.bin_dir}/{program}", *arguments]
+        try:
+            done = subprocess.run(
+                command, capture_output=True, env={"LC_ALL": "C"}, timeout=COMMAND_SECONDS
+            )
+        except subprocess.TimeoutExpired:
+            raise TimeoutError(f"{program} did not end") from None
+        return done.stdout.decode(errors="replace")

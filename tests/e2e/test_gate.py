@@ -1,0 +1,264 @@
+"""No member is promoted without every acknowledged commit, unless a person accepts the loss.
+
+tests/e2e/test_faults.py has the four double faults under load.
+"""
+
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+
+import psycopg
+import pytest
+
+from chaos import steps
+from chaos.catalogue import CUT_POWER
+from operations.patroni.early_failover import UNIT
+from pgha.early_failover import fence
+from tests.e2e import deadlines
+from tests.e2e import testbed as bed
+from tests.e2e.documentation import printed
+
+# Whether the rule of the fence is in the kernel: a member's port refuses the user postgres.
+IS_BLOCKED = "timeout 2 bash -c ': </dev/tcp/{}/5432' 2>&1 | grep -q refused && echo yes"
+
+
+def pgha(*arguments: str) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "pgha_cli", "-c", "inventories/docker.py", *arguments]
+    return subprocess.run(
+        command, cwd=bed.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        timeout=deadlines.DEPLOY,
+    )  # fmt: skip
+
+
+def take(step: steps.Step, *hosts: str) -> None:
+    step(bed.TARGET, hosts)
+
+
+def status(node: str) -> str:
+    return bed.on(node, f"systemctl show --value --property StatusText {UNIT}", check=False)
+
+
+def is_fenced(node: str, other: str) -> bool:
+    command = IS_BLOCKED.format(bed.HOSTS[other].address)
+    return bool(bed.on(node, command, check=False, user="postgres"))
+
+
+def insert(number: int) -> None:
+    with bed.connect(bed.RW) as connection:
+        connection.execute("INSERT INTO orders VALUES (%s)", [number])
+
+
+def orders(node: str) -> list[int]:
+    return [int(row) for row in bed.sql(node, "\\c app\nSELECT id FROM orders ORDER BY 1").split()]
+
+
+def new_primary(old: str) -> str:
+    def find() -> str:
+        return next((n for n in bed.NODES if n != old and is_primary(n)), "")
+
+    return bed.wait_until("another primary", find, deadlines.FAILOVER)
+
+
+def is_primary(node: str) -> bool:
+    query = "cd / && runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()'"
+    return bed.on(node, query, check=False) == "f"
+
+
+def wait_for_voters(primary: str, *voters: str) -> None:
+    query = "SELECT application_name FROM pg_stat_replication WHERE sync_priority > 0 ORDER BY 1"
+    sync = f"{bed.ETCDCTL} get --print-value-only /service/pgha/sync"
+    bed.wait_until(
+        f"the voters {voters}",
+        lambda: (
+            bed.sql(primary, query).split() == [*voters]
+            and (f'"{",".join(voters)}"' if voters else "null") in bed.on(primary, sync)
+        ),
+    )
+
+
+@pytest.fixture
+def members(cluster: None) -> Iterator[tuple[str, str, str]]:
+    """The primary and its replicas, with an empty table `orders`."""
+    bed.wait_until("synchronous standbys", bed.TARGET.is_healthy)
+    with bed.connect(bed.RW) as connection:
+        connection.execute("DROP TABLE IF EXISTS orders; CREATE TABLE orders (id int PRIMARY KEY)")
+    primary = bed.primary()
+    first, second = (node for node in bed.NODES if node != primary)
+    yield primary, first, second
+    for node in bed.NODES:
+        take(steps.power("start"), node)
+        bed.wait_until("systemd", lambda: bed.on(node, "systemctl show -p Version", check=False))  # noqa: B023
+        take(steps.in_order(steps.RECONNECT, steps.shell("systemctl start patroni")), node)
+
+
+@pytest.mark.el
+def test_a_candidate_without_a_commit_gives_way(members) -> None:
+    primary, behind, ahead = members
+    take(steps.in_order(steps.SCHEDULE_SWITCHOVER, steps.isolate_from_primary), behind)
+    insert(1)
+    take(steps.send_signal("KILL", steps.POSTMASTER), primary)
+    assert new_primary(primary) == ahead
+    assert orders(ahead) == [1]
+    refusal = f"promotion refused: node. has WAL that {behind} lacks"
+    assert bed.on(behind, f"journalctl -q -u patroni | grep -E '{refusal}'")
+
+
+@pytest.mark.long
+def test_a_replica_that_patroni_has_removed_from_the_voters_still_counts(members) -> None:
+    primary, behind, ahead = members
+    take(steps.isolate_from_primary, behind)
+    insert(1)
+    # Not a clean stop, for which Patroni waits; and etcd keeps its quorum.
+    bed.on(ahead, "systemctl stop --no-block patroni; systemctl kill --signal=KILL patroni")
+    wait_for_voters(primary, behind)
+    take(CUT_POWER, primary)
+    take(steps.RECONNECT, behind)
+    bed.on(ahead, "systemctl start patroni")
+    assert orders(new_primary(primary)) == [1]
+
+
+@pytest.mark.long
+def test_a_person_can_accept_the_loss_of_a_primary_that_has_committed_alone(members) -> None:
+    primary, *replicas = members
+    insert(1)
+    take(steps.shell("systemctl stop patroni"), *replicas)
+    wait_for_voters(primary)
+    insert(2)
+    take(CUT_POWER, primary)
+    take(steps.shell("systemctl start patroni"), *replicas)
+    reason = f"o member is promoted: the last commit may be only on {primary}"
+    bed.wait_until("the reason", lambda: reason in status(replicas[0]), deadlines.FAILOVER)
+    assert reason in pgha("status").stdout
+    assert reason in " ".join(pgha("check").stdout.split())
+
+    pgha("patronictl", "failover", "pgha", "--candidate", replicas[0], "--force")
+    refused = f"journalctl -q -u patroni | grep 'promotion refused: the last commit .* {primary}'"
+    bed.wait_until("a refusal", lambda: bed.on(replicas[0], refused, check=False))
+    unconfirmed = pgha("failover")
+    assert f"Commits that are only on {primary} will be lost" in unconfirmed.stderr
+    assert (unconfirmed.returncode, [*filter(is_primary, replicas)]) == (1, [])
+
+    done = pgha(*printed("failover", "pgha failover").split()[1:], "--confirm", "pgha")
+    assert done.returncode == 0, done.stderr
+    assert orders(new_primary(primary)) == [1]
+
+
+@pytest.mark.long
+def test_a_fence_survives_a_flush_and_a_reboot(members) -> None:
+    primary, candidate, fenced = members
+    bed.on(fenced, f"kill -STOP {steps.PATRONI}")  # so it does not follow the new primary
+    switchover = "switchover {cluster} --leader {primary} --candidate {host} --force"
+    take(steps.patronictl(switchover), candidate)
+    assert new_primary(primary) == candidate
+    assert (is_fenced(fenced, primary), is_fenced(fenced, candidate)) == (True, False)
+    bed.on(fenced, steps.nft(f"delete table {fence.TABLE}"))
+    bed.wait_until("the fence", lambda: is_fenced(fenced, primary), deadlines.SERVICE_BACK)
+
+    bed.on(fenced, f"systemctl disable {UNIT} && systemctl disable patroni")
+    bed.docker("restart", "--time", "0", bed.container(fenced))
+    bed.wait_until(
+        "systemd", lambda: bed.on(fenced, f"systemctl start {UNIT} && echo up", check=False)
+    )
+    assert is_fenced(fenced, primary)
+    bed.on(fenced, f"systemctl enable --now {UNIT} patroni")
+    bed.wait_until("the end of the fence", lambda: not is_fenced(fenced, primary))
+
+
+@pytest.mark.long
+def test_a_primary_whose_patroni_is_frozen_is_stopped(members) -> None:
+    primary, *_ = members
+    bed.on(primary, f"kill -STOP {steps.PATRONI}")
+    try:
+        new_primary(primary)
+        assert not is_primary(primary)
+    finally:
+        bed.on(primary, f"kill -CONT {steps.PATRONI}")
+
+
+# --- canceled commits -------------------------------------------------------------------------
+
+
+@contextmanager
+def without_confirmations(replicas: list[str]) -> Iterator[None]:
+    take(steps.isolate_from_primary, *replicas)
+    try:
+        yield
+    finally:
+        take(steps.RECONNECT, *replicas)
+
+
+def connect(port: int) -> psycopg.Connection[tuple[object, ...]]:
+    """Connect twice if necessary: after an outage, PgBouncer repeats its last error once."""
+
+    def attempt() -> psycopg.Connection[tuple[object, ...]] | None:
+        with suppress(psycopg.OperationalError):
+            return bed.connect(port)
+        return None
+
+    connection = bed.wait_until("a connection", attempt)
+    assert connection
+    return connection
+
+
+def wait_until_closed(primary: str, since: float) -> None:
+    journal = f"journalctl -q -u {UNIT} --since @{since:.3f} | grep 'no replica confirms'"
+    bed.wait_until("a closed port", lambda: bed.on(primary, journal, check=False))
+
+
+@pytest.mark.el
+@pytest.mark.parametrize("port", [bed.RW, bed.POOLED])
+def test_no_cancel_request_reaches_a_commit_that_no_replica_confirms(members, port: int) -> None:
+    primary, *replicas = members
+    with connect(port) as connection, ThreadPoolExecutor() as pool:
+        warnings = list[object]()
+        connection.add_notice_handler(warnings.append)
+        connection.execute("SELECT")
+        with without_confirmations(replicas):
+            began = time.time()
+            commit = pool.submit(connection.execute, "INSERT INTO orders VALUES (1)")
+            wait_until_closed(primary, began)
+            with suppress(psycopg.Error):
+                connection.cancel_safe(timeout=2)
+            assert not commit.done()
+        commit.result(deadlines.COMMAND)
+    assert warnings == []
+    bed.wait_until("the row on a replica", lambda: [1] in map(orders, replicas))
+
+
+@pytest.mark.long
+def test_haproxy_on_the_host_of_a_replica_is_a_client(members) -> None:
+    primary, *replicas = members
+    connect = f"timeout 2 bash -c ': </dev/tcp/{bed.HOSTS[primary].address}/5432' && echo open"
+    with ThreadPoolExecutor() as pool, bed.connect(bed.RW) as connection:
+        take(steps.shell("pkill -STOP -f '[w]alreceiver'"), *replicas)
+        try:
+            began = time.time()
+            pool.submit(connection.execute, "INSERT INTO orders VALUES (1)")
+            wait_until_closed(primary, began)
+            assert bed.on(replicas[0], connect, user="postgres") == "open"
+            assert bed.on(replicas[0], connect, user="nobody", check=False) == ""
+            assert bed.on(primary, connect, user="nobody", check=False) == ""
+        finally:
+            take(steps.shell("pkill -CONT -u postgres"), *replicas)
+
+
+@pytest.mark.long
+def test_only_the_documented_retry_waits_for_a_replica(members) -> None:
+    primary, *replicas = members
+    waiting = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+    retry = printed("connecting", "ON CONFLICT").encode()
+    with bed.connect(bed.RW) as connection, ThreadPoolExecutor() as pool:
+        connection.execute("ALTER TABLE orders ADD total int")
+        with without_confirmations(replicas):
+            first = pool.submit(connection.execute, retry)
+            bed.wait_until("a canceled commit", lambda: bed.sql(primary, waiting))
+            first.result(deadlines.COMMAND)
+            connection.execute("INSERT INTO orders SELECT * FROM orders ON CONFLICT DO NOTHING")
+            second = pool.submit(connection.execute, retry)
+            bed.wait_until(
+                "its wait", lambda: bed.sql(primary, waiting.replace("pg_cancel_backend", ""))
+            )
+        second.result(deadlines.COMMAND)

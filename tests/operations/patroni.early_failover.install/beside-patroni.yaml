@@ -1,0 +1,6 @@
+facts:
+  FilesAndUnits:
+    paths: desired
+    units: {patroni.service: running, pgha-early-failover.service: stopped}
+commands:
+- systemctl daemon-reload && systemctl enable pgha-early-failover.service && systemctl restart pgha-early-failover.service
