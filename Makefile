@@ -4,7 +4,7 @@
 PYTHON ?= python3
 BIN := .venv/bin
 
-.PHONY: help setup cluster demo docs test lint unit e2e test-long test-backup test-alerts test-faults \
+.PHONY: help setup cluster demo docs test lint unit e2e test-long test-backup test-alerts test-faults test-random \
     test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
     bench bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
@@ -107,6 +107,14 @@ test-faults: export PGHA_ONLY = $(FAULTS)
 test-faults: export PGHA_TESTBED = pgha-test
 test-faults: .venv/ready  ## inject every fault twice under load, or some: FAULTS="a b" (45 minutes)
 	$(call on_containers,-m e2e tests/e2e/test_faults.py)
+
+test-random: export PGHA_SEED = $(SEED)
+test-random: export PGHA_ROUNDS = $(or $(ROUNDS),30)
+test-random: export PGHA_ROUND = $(ROUND)
+test-random: export PGHA_RELEASE = $(RELEASE)
+test-random: export PGHA_TESTBED = pgha-test
+test-random: .venv/ready  ## combine faults at random, a minute per round: SEED=7 ROUNDS=200, or ROUND=17
+	$(call on_containers,-m e2e tests/e2e/test_random.py)
 
 test-upgrades: export PGHA_TESTBED = pgha-test
 test-upgrades: .venv/ready  ## upgrade packages, PostgreSQL and the operating system under load (over an hour)

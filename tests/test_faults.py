@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from chaos import catalogue, report, trial
+from chaos import catalogue, report, search, steps, trial
 from chaos.catalogue import FAULTS
 from chaos.clients import LoadResult
 from chaos.observations import Probe, Write
@@ -43,6 +43,25 @@ def test_some_faults_are_slow_or_need_more_members() -> None:
     of_three = {fault.name for fault in catalogue.possible(members=3, with_slow=True)}
     assert FAULTS.keys() - of_three == {"two-of-five-killed"}
     assert not any(fault.is_slow for fault in QUICK)
+
+
+def rounds(seed: int, count: int) -> list[search.Round]:
+    return [search.draw(seed, number, steps.do_nothing) for number in range(1, count + 1)]
+
+
+def test_a_round_of_the_search_depends_only_on_seed_and_number() -> None:
+    def summary(round_: search.Round) -> object:
+        return [(e.fault.name, e.at, e.lasts) for e in round_.faults + round_.actions]
+
+    assert summary(rounds(7, 30)[-1]) == summary(search.draw(7, 30, steps.do_nothing))
+    assert summary(rounds(7, 1)[0]) != summary(rounds(8, 1)[0])
+
+
+def test_the_search_combines_all_single_faults_and_is_told_no_combination() -> None:
+    drawn = [[event.fault.name for event in each.faults] for each in rounds(7, 1000)]
+    assert {len(set(names)) for names in drawn} == {2, 3}
+    quick = {fault.name for fault in QUICK} - catalogue.DOUBLE.keys()
+    assert {name for names in drawn for name in names} == quick
 
 
 def test_docs_have_a_row_for_every_fault() -> None:

@@ -1,0 +1,66 @@
+"""Random combinations of faults and actions under load break no invariant: `make test-random`.
+
+PGHA_SEED repeats a run, and PGHA_ROUND="17 42" only these of its rounds. PGHA_ROUNDS is their
+number, and PGHA_RELEASE tests an earlier commit. .testbed/random keeps what the clients have
+observed and what the hosts have logged in each round that fails.
+"""
+
+import json
+import os
+import runpy
+import shutil
+import time
+from collections.abc import Sequence
+from random import Random
+
+import pytest
+
+from chaos import search
+from chaos.target import Target, TargetError
+from tests.e2e import testbed as bed
+from tests.testbed import control
+from tests.testbed.hosts import STATE
+
+pytestmark = pytest.mark.long
+
+SEED = int(os.environ.get("PGHA_SEED") or time.time())
+ROUNDS = int(os.environ.get("PGHA_ROUNDS") or 10)
+NUMBERS = [*map(int, os.environ.get("PGHA_ROUND", "").split())] or range(1, ROUNDS + 1)
+PROBE_ACCESS = control.probe_access(bed.NAME)
+
+
+def rolling_deploy(target: Target, _: Sequence[str]) -> None:
+    """Deploy a new value of a parameter, which restarts each member."""
+    settings = runpy.run_path(str(bed.ROOT / "inventories/group_data/docker.py"))
+    changed = {"max_files_per_process": 1000 + int(time.time()) % 1000}
+    parameters = f"postgresql_parameters={json.dumps(settings['postgresql_parameters'] | changed)}"
+    options = ("--data", "phases=patroni", "--data", parameters)
+    target.control.pyinfra("deploy.py", "-y", *PROBE_ACCESS, *options)
+
+
+@pytest.fixture(scope="module")
+def state(deployed: bed.Run) -> dict[str, bool]:
+    bed.deploy(*PROBE_ACCESS, "--data", "phases=firewall,patroni")
+    return {"is_broken": False}
+
+
+@pytest.mark.parametrize("number", NUMBERS)
+def test_round(state: dict[str, bool], number: int) -> None:
+    if state["is_broken"]:
+        bed.testbed("down")
+        bed.up()
+        bed.deploy(*PROBE_ACCESS)
+    round_, steps = search.draw(SEED, number, rolling_deploy), list[str]()
+    fault, folder = search.as_fault(round_, steps.append), STATE / "random" / f"{SEED}-{number}"
+    state["is_broken"] = True
+    try:
+        trial = control.run_trial(bed.NAME, fault, Random(), control.load_plan(bed.NAME), folder)
+        state["is_broken"], passed, result = False, trial.passed, str(trial)
+    except TargetError as error:
+        passed, result = False, str(error)
+    print(result)
+    if not passed:
+        lines = [result, f"clients: {', '.join(round_.clients) or 'the usual ones'}", *steps]
+        lines += [f"logs: {folder}", f"repeat it: make test-random SEED={SEED} ROUND={number}"]
+        pytest.fail("\n".join(lines), pytrace=False)
+    shutil.rmtree(folder)
