@@ -43,7 +43,8 @@ docs: .venv/ready  ## write the documentation as a site to site/, and check its 
 
 # These tests run alone: they import parts of pyinfra that replace Python's threads, and
 # pytest-xdist does not work without them.
-FACT_TESTS := tests/test_facts.py tests/test_preflight_facts.py tests/test_site_folders.py
+FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
+    tests/operations/test_site_folders.py
 
 unit: .venv/ready $(BIN)/promtool  ## run the tests that need no hosts
 	$(BIN)/pytest -q $(FACT_TESTS)

@@ -6,10 +6,12 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from pgha.cluster import Cluster
-from tests.clusters import cluster_with
+from tests.support.clusters import cluster_with
 
 # A failed assert there shows its values.
-pytest.register_assert_rewrite("tests.refusals", "tests.harness", "pyinfra_testing.facts")
+pytest.register_assert_rewrite(
+    "tests.support.refusals", "tests.support.harness", "pyinfra_testing.facts"
+)
 
 # Every run tests the same examples, on any machine.
 settings.register_profile(

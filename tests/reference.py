@@ -8,7 +8,7 @@ from typing import Any
 from operations.checks import CHECKS, report
 from operations.monitoring import server
 from pgha.settings.reference import with_links
-from tests.clusters import ROOT, cluster_with
+from tests.support.clusters import ROOT, cluster_with
 
 ALERTS_INTRODUCTION = """# Alerts
 

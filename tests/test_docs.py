@@ -12,8 +12,8 @@ import tests.reference
 from operations.checks import CHECKS
 from pgha import platforms_page, record
 from pgha.settings import reference
-from tests.clusters import ROOT
-from tests.test_alerts import ALERTS
+from tests.support.alerts import ALERTS
+from tests.support.clusters import ROOT
 
 FOLDERS = ("chaos", "day2", "facts", "group_data", "operations", "pgha", "templates")
 PAGES = {

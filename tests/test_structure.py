@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.clusters import ROOT
+from tests.support.clusters import ROOT
 
 # Each floor may import from itself and from the floors below it.
 FLOORS = ("pgha", "facts", "chaos", "operations", "scripts")
@@ -57,6 +57,13 @@ def test_imports_go_down_only(path: Path) -> None:
             assert not name.startswith("pyinfra"), "pgha/ is plain Python"
         if own == FLOORS.index("operations") and not module.startswith(ABOVE_COMPONENTS):
             assert not name.startswith(ABOVE_COMPONENTS), name
+
+
+def test_no_module_of_tests_imports_another() -> None:
+    """What several of them need belongs to tests/support or tests/e2e/support."""
+    paths = [path.relative_to(ROOT) for path in (ROOT / "tests").rglob("*.py")]
+    imported = [(str(path), name) for path in paths for name in imports(path)]
+    assert [each for each in imported if each[1].startswith("tests.") and ".test_" in each[1]] == []
 
 
 @pytest.mark.parametrize("path", FILES, ids=str)

@@ -5,5 +5,5 @@
 + cancels: keeps cancel requests away from commits that no replica confirms
 
 Deploys copy this package to the database hosts, where it runs with Patroni's Python. So it imports
-nothing else of this project. tests/failover_model.py is the model of its protocol.
+nothing else of this project. tests/pgha/failover_model.py is the model of its protocol.
 """

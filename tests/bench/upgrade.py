@@ -5,10 +5,17 @@ It prints the table "Figures" of docs/upgrades.md.
 
 import time
 
-from tests.e2e import testbed as bed
-from tests.e2e.upgrades.test_1_packages import BEHIND_THE_POOLS
-from tests.e2e.upgrades.test_2_major import MAJOR, make_upgradable
-from tests.e2e.upgrades.upgrading import CONFIRM, change_settings, pgha, publish_updates, writing
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import (
+    BEHIND_THE_POOLS,
+    CONFIRM,
+    MAJOR,
+    change_settings,
+    make_upgradable,
+    pgha,
+    publish_updates,
+    writing,
+)
 
 # pgbench's scale for each size.
 SIZES = {"1 GB": 68, "10 GB": 680}

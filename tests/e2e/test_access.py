@@ -8,8 +8,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 from tests.testbed.hosts import SUBNETS
 
 pytestmark = pytest.mark.long

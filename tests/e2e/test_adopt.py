@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.moving import APT, Client, kill_after, pgha, writing
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.moving import APT, Client, kill_after, pgha, writing
 from tests.testbed.hosts import known_hosts, ssh_key, subnet
 
 pytestmark = pytest.mark.long

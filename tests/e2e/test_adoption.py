@@ -7,8 +7,8 @@ import psycopg
 import pytest
 import yaml
 
-from tests.e2e import testbed as bed
-from tests.e2e.test_databases import page, query
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.databases import page, query
 from tests.testbed.hosts import secrets_file
 
 pytestmark = pytest.mark.long

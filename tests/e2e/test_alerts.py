@@ -1,9 +1,9 @@
 """Almost every alert arrives at Alertmanager when its fault is injected, and none without a fault.
 
 Prometheus evaluates the deployed rules. Where a fault would take hours or fill a disk, the rule
-gets a lower limit; tests/test_alerts.py covers the real limits of slow outages. Two alerts have no
-test here, because containers share the clock and the memory of their machine: ClockWrong and
-OutOfMemory.
+gets a lower limit; tests/templates/test_alerts.py covers the real limits of slow outages. Two
+alerts have no test here, because containers share the clock and the memory of their machine:
+ClockWrong and OutOfMemory.
 """
 
 import re
@@ -20,10 +20,10 @@ import yaml
 
 from chaos.catalogue import FAULTS
 from operations.monitoring.server import RULES
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.prometheus import HOST, firing, query
-from tests.e2e.test_settings import PATRONICTL
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.prometheus import HOST, firing, query
+from tests.e2e.support.settings import PATRONICTL
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("monitored", "cluster")]
 QUIET_MINUTES = 30

@@ -1,52 +1,12 @@
 """WAL archiving, and backups from the first deploy on."""
 
-import json
-from collections.abc import Sequence
-from typing import Any
-
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import PGBACKREST, archive_wal, info, switch_wal, wait_until_archived
 
 pytestmark = pytest.mark.el
-
-PGBACKREST = "runuser -u postgres -- pgbackrest --stanza=pgha"
-
-
-def info() -> Any:
-    """Return what `pgbackrest info` reports for the stanza."""
-    return json.loads(bed.on("pgbackrest", f"{PGBACKREST} --output=json info"))[0]
-
-
-def switch_wal() -> str:
-    """Write something, end the WAL segment, and return its name."""
-    sql = (
-        "SELECT pg_logical_emit_message(true, 'test', 'x'); SELECT pg_walfile_name(pg_switch_wal())"
-    )
-    output = bed.on(bed.primary(), f'runuser -u postgres -- psql -XAtq -c "{sql}"')
-    return output.splitlines()[-1]
-
-
-def is_archived(segment: str) -> bool:
-    path = f"archive/pgha/{info()['archive'][0]['id']}/{segment[:16]}"
-    return segment in bed.on("pgbackrest", f"{PGBACKREST} repo-ls {path}")
-
-
-def wait_until_archived(segments: Sequence[str]) -> None:
-    """Wait until all segments are in the repository."""
-    bed.wait_until(
-        f"archiving of {', '.join(segments)}",
-        lambda: all(is_archived(segment) for segment in segments),
-        deadlines.ARCHIVED,
-    )
-
-
-def archive_wal() -> str:
-    """End a WAL segment, wait until it is archived, and return its name."""
-    segment = switch_wal()
-    wait_until_archived([segment])
-    return segment
 
 
 def test_the_first_deploy_takes_a_full_backup(cluster: None) -> None:

@@ -4,8 +4,8 @@ import shlex
 
 import pytest
 
-from tests.e2e import testbed as bed
-from tests.e2e.test_backup import PGBACKREST, archive_wal, info
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import PGBACKREST, archive_wal, info
 from tests.testbed.hosts import known_hosts
 
 TRUST = "/var/lib/postgresql/.ssh"

@@ -5,17 +5,17 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_backup import (
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import (
     PGBACKREST,
     archive_wal,
     info,
     switch_wal,
     wait_until_archived,
 )
-from tests.e2e.test_restore import writing
-from tests.e2e.test_verify import verify
+from tests.e2e.support.checks import verify
+from tests.e2e.support.restores import writing
 
 pytestmark = pytest.mark.long
 FULL, DIFF = "pgbackrest-backup@full.service", "pgbackrest-backup@diff.service"

@@ -7,10 +7,9 @@ from functools import partial
 import pytest
 
 from pgha.tls import ServiceIdentity
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_backup import PGBACKREST, archive_wal, info, switch_wal
-from tests.e2e.test_repositories import has_segments
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import PGBACKREST, archive_wal, has_segments, info, switch_wal
 
 pytestmark = pytest.mark.long
 TLS = ("--data", "pgbackrest_transport=tls")

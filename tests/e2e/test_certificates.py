@@ -14,10 +14,10 @@ import pytest
 from cryptography import x509
 
 from pgha.tls import CertificateAuthority, ServiceIdentity, new_ca, sign, utc_now
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_secrets import PLANTED
-from tests.e2e.test_verify import verify
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.checks import verify
+from tests.e2e.support.watcher import PLANTED
 from tests.testbed import control
 
 PROXY = bed.HOSTS["haproxy"].address

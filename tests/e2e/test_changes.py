@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.e2e import testbed as bed
-from tests.e2e.test_settings import PATRONICTL, parameters, values
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.settings import PATRONICTL, parameters, values
 from tests.testbed.hosts import secrets_file
 
 

@@ -11,11 +11,11 @@ import psycopg
 import pytest
 import yaml
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_backup import archive_wal, info
-from tests.e2e.test_databases import page
-from tests.e2e.test_restore import UNDO, fail_over, target_between_writes, writing
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import archive_wal, info
+from tests.e2e.support.databases import page
+from tests.e2e.support.restores import UNDO, fail_over, target_between_writes, writing
 from tests.testbed import control
 from tests.testbed.hosts import SUBNETS, Host, hosts, secrets_file, virtual_ip
 

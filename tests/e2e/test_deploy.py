@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.e2e import testbed as bed
+from tests.e2e.support import testbed as bed
 
 pytestmark = pytest.mark.el
 

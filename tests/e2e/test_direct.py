@@ -5,8 +5,8 @@ import json
 import psycopg
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 from tests.testbed.hosts import SUBNETS
 
 MEMBERS = ",".join(bed.HOSTS[node].address for node in bed.NODES)

@@ -13,9 +13,9 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.documentation import ACCIDENT, EXAMPLES, adapted, printed, run
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import ACCIDENT, EXAMPLES, adapted, printed, run
 from tests.testbed.hosts import known_hosts, ssh_key
 
 pytestmark = pytest.mark.long

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e import testbed as bed
+from tests.e2e.support import testbed as bed
 
 
 @pytest.fixture

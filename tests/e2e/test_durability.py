@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 
 WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"
 STANDBYS = "SHOW synchronous_standby_names"

@@ -14,8 +14,8 @@ import pytest
 
 from chaos import clients, invariants, steps
 from operations.patroni.early_failover import LIBRARY, UNIT
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 from tests.testbed import control
 
 MINUTES = float(os.environ.get("PGHA_MINUTES", 0))

@@ -5,11 +5,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_databases import DATABASES, ROLES, drop_all, page
-from tests.e2e.test_restore import fail_over
-from tests.e2e.test_settings import parameters
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.databases import DATABASES, ROLES, drop_all, page
+from tests.e2e.support.restores import fail_over
+from tests.e2e.support.settings import parameters
 from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long

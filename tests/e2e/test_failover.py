@@ -9,8 +9,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 
 pytestmark = pytest.mark.el
 

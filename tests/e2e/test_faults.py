@@ -23,8 +23,8 @@ from chaos import archive, baseline, catalogue
 from chaos.catalogue import Fault
 from chaos.trial import INVARIANTS, Trial
 from tests.bench.failover_page import Record
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 from tests.testbed import control
 from tests.testbed.hosts import STATE
 

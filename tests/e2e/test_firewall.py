@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.e2e import testbed as bed
+from tests.e2e.support import testbed as bed
 
 # Source, target and port.
 OPEN = [("haproxy", "node1", 8008), ("haproxy", "node1", 5432), ("node2", "node1", 2380),

@@ -17,9 +17,9 @@ from chaos import steps
 from chaos.catalogue import CUT_POWER
 from operations.patroni.early_failover import UNIT
 from pgha.early_failover import fence
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.documentation import printed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import printed
 
 # Whether the rule of the fence is in the kernel: a member's port refuses the user postgres.
 IS_BLOCKED = "timeout 2 bash -c ': </dev/tcp/{}/5432' 2>&1 | grep -q refused && echo yes"

@@ -7,8 +7,8 @@ import time
 
 import pytest
 
-from tests.e2e import testbed as bed
-from tests.e2e.test_verify import broken, verify
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.checks import broken, verify
 
 SSHD = "/etc/ssh/sshd_config.d/00-aaa.conf"
 RELOAD = "systemctl reload ssh"

@@ -14,11 +14,11 @@ import psycopg
 import pytest
 import yaml
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.moving import APT, Client, kill_after, pgha, writing
-from tests.e2e.test_databases import page
-from tests.e2e.test_settings import parameters
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.databases import page
+from tests.e2e.support.moving import APT, Client, kill_after, pgha, writing
+from tests.e2e.support.settings import parameters
 from tests.testbed.hosts import secrets_file, subnet
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("source", "cluster")]

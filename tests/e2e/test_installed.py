@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e import testbed as bed
-from tests.e2e.documentation import ACCIDENT, EXAMPLES, printed, run
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import ACCIDENT, EXAMPLES, printed, run
 from tests.testbed.hosts import SUBNETS, hosts, known_hosts, ssh_key
 from tests.testbed.system import system_of
 

@@ -8,10 +8,10 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.documentation import printed
-from tests.e2e.folder import Folder, writing
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import printed
+from tests.e2e.support.folder import Folder, writing
 
 pytestmark = pytest.mark.long
 

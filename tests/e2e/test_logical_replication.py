@@ -11,21 +11,16 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_databases import page
-from tests.e2e.test_restore import Writer, fail_over, rows, union, writing
-from tests.e2e.test_settings import parameters
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.databases import page
+from tests.e2e.support.restores import Writer, fail_over, rows, union, writing
+from tests.e2e.support.settings import parameters
+from tests.e2e.support.subscriber import START, on_subscriber, received
 
 pytestmark = pytest.mark.long
 
 CHANGES = int(os.environ.get("PGHA_CHANGES", "4"))
-SUBSCRIBER = "pgbackrest"  # has PostgreSQL's programs, for restore tests
-PSQL = "psql -h /tmp -p 5499 -XAtq -v ON_ERROR_STOP=1 postgres"
-START = """
-cd /tmp && initdb -D subscriber -A trust --no-sync >log &&
-pg_ctl -D subscriber -w -l log -o "-p 5499 -k /tmp -c listen_addresses= -c fsync=off" start >log
-"""
 
 
 def settings(slot: dict[str, str]) -> list[str]:
@@ -39,17 +34,6 @@ def settings(slot: dict[str, str]) -> list[str]:
         parameters(wal_level="logical"),
         *page({"app": {}, "cdc": cdc}, {"app": database}),
     ]
-
-
-def on_subscriber(shell: str, stdin: str = "") -> str:
-    """Run a command that finds PostgreSQL's programs, and return its output."""
-    path = f"PATH=$PATH:{bed.platform().postgresql_bin}"
-    return bed.on(SUBSCRIBER, f"{path}; {shell}", stdin=stdin, user="postgres")
-
-
-def received(query: str = "SELECT id FROM written") -> list[str]:
-    """Return what the subscriber answers."""
-    return on_subscriber(PSQL, stdin=query).splitlines()
 
 
 @pytest.fixture(scope="module")

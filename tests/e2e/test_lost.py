@@ -4,23 +4,16 @@ import json
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_backup import archive_wal, info, switch_wal
-from tests.e2e.test_restore import CONFIRM, OLD, rows, writing
-from tests.e2e.test_verify import verify
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import archive_wal, info, switch_wal
+from tests.e2e.support.checks import verify
+from tests.e2e.support.restores import CONFIRM, OLD, replace_hosts, rows, writing
 
 pytestmark = pytest.mark.long
 SYSTEM = (
     "cd / && runuser -u postgres -- psql -XAtqc 'SELECT system_identifier FROM pg_control_system()'"
 )
-
-
-def replace_hosts(*names: str) -> tuple[str, str]:
-    """Replace hosts by bare ones; return the option that tells a deploy about them."""
-    bed.docker("rm", "--force", "--volumes", *(bed.HOSTS[name].container for name in names))
-    bed.up()
-    return "--data", f"replaced_hosts={','.join(names)}"
 
 
 def test_a_deploy_recreates_a_lost_repository(cluster: None) -> None:

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_lost import replace_hosts
-from tests.e2e.test_settings import parameters, values
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.restores import replace_hosts
+from tests.e2e.support.settings import parameters, values
 
 ETCD_DATA = "/var/lib/etcd/pgha/member"
 

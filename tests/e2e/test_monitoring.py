@@ -14,11 +14,11 @@ import yaml
 from operations.monitoring import server
 from pgha.dashboards import DASHBOARDS
 from pgha.metrics import PORTS, PROMETHEUS_PORT
-from tests.clusters import cluster_with
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.documentation import printed
-from tests.e2e.prometheus import HOST, PROMETHEUS, firing, query
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import printed
+from tests.e2e.support.prometheus import HOST, PROMETHEUS, firing, query
+from tests.support.clusters import cluster_with
 from tests.testbed.hosts import gateway
 
 pytestmark = pytest.mark.long

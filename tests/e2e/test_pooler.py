@@ -14,8 +14,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 
 WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"
 PGBOUNCER_INI = "/etc/pgbouncer/pgbouncer.ini"

@@ -17,7 +17,7 @@ import pytest
 
 from chaos import search
 from chaos.target import Target, TargetError
-from tests.e2e import testbed as bed
+from tests.e2e.support import testbed as bed
 from tests.testbed import control
 from tests.testbed.hosts import STATE
 

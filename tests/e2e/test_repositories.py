@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_backup import PGBACKREST, archive_wal, info, switch_wal
-from tests.e2e.test_restore import CONFIRM, OLD, rows, target_between_writes, writing
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import archive_wal, has_segments, info, switch_wal
+from tests.e2e.support.restores import CONFIRM, OLD, rows, target_between_writes, writing
 from tests.testbed.hosts import secrets_file
 
 pytestmark = pytest.mark.long
@@ -105,14 +105,6 @@ def four_repositories(cluster: None, options: list[str]) -> list[str]:
     """A cluster with four repositories."""
     bed.deploy(*options)
     return options
-
-
-def has_segments(number: int, *segments: str) -> bool:
-    """Say whether the repository with this number has the WAL segments."""
-    archive = next(a for a in info()["archive"] if a["database"]["repo-key"] == number)
-    path = f"archive/pgha/{archive['id']}/{segments[0][:16]}"
-    files = bed.on("pgbackrest", f"{PGBACKREST} --repo={number} repo-ls {path}")
-    return all(segment in files for segment in segments)
 
 
 def checks(options: list[str]) -> dict[str, dict[str, str]]:

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e import testbed as bed
-from tests.e2e.test_logical_replication import PSQL, on_subscriber
-from tests.e2e.test_restore import OLD, TARGET_QUERIES, restore
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.restores import OLD, TARGET_QUERIES, restore
+from tests.e2e.support.subscriber import PSQL, on_subscriber
 
 pytestmark = pytest.mark.long
 

@@ -5,9 +5,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e import testbed as bed
-from tests.e2e.test_restore import fail_over, target_between_writes, writing
-from tests.e2e.test_restore_test import WORK
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.restores import WORK, fail_over, target_between_writes, writing
 
 pytestmark = pytest.mark.long
 SCRIPT = ("day2/restore_table.py", "-y")

@@ -7,13 +7,13 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.test_backup import archive_wal, info
-from tests.e2e.test_verify import broken, verify
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import archive_wal, info
+from tests.e2e.support.checks import broken, verify
+from tests.e2e.support.restores import REPOSITORY, WORK
 
 UNIT = "pgha-check@restore-test.service"
-REPOSITORY, WORK = "/data/pgbackrest", "/data/pgha-restore-test"
 METRICS = "/var/lib/pgha/metrics/pgha_check_restore-test.prom"
 # Too large for a bundle of pgBackRest, and hard to compress.
 TABLE = """

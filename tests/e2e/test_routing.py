@@ -13,8 +13,8 @@ import psycopg
 import pytest
 
 from pgha.versions import Feature
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 
 SERVER = "SELECT host(inet_server_addr()), pg_is_in_recovery()"
 WRITE = "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000))"

@@ -3,12 +3,10 @@
 import subprocess
 import time
 
-from tests.e2e import testbed as bed
-from tests.e2e.watcher import watching
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.watcher import PLANTED, watching
 from tests.testbed.hosts import secrets_file
 
-# Planted in every place that is searched. A search that does not find it does not work.
-PLANTED = "plantedBySecurityTests7Qz"
 FILES = {
     "node1": {
         "/etc/patroni/config.yml": "600 postgres",

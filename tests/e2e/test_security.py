@@ -14,7 +14,7 @@ import yaml
 
 from pgha.tls import CA_FILE, ServiceIdentity
 from pgha.versions import Feature
-from tests.e2e import testbed as bed
+from tests.e2e.support import testbed as bed
 
 NODE1 = bed.HOSTS["node1"].address
 ETCD, POSTGRES = ServiceIdentity("etcd", "node1"), ServiceIdentity("postgres", "node1")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.e2e import testbed as bed
+from tests.e2e.support import testbed as bed
 
 TRAP = "/usr/local/sbin"  # root runs programs in it
 SERVICE_USERS = ("postgres", "etcd", "pgbouncer")

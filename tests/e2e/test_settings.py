@@ -7,10 +7,10 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.settings import PATRONICTL, parameters, values
 
-PATRONICTL = "runuser -u postgres -- patronictl"
 # A replica that has lost its primary reads WAL from the archive. It is running, too.
 UP = ("running", "streaming", "in archive recovery")
 
@@ -35,24 +35,6 @@ def watching_members() -> Iterator[list[int]]:
     finally:
         done.set()
         thread.join()
-
-
-def parameters(**changes: object) -> str:
-    """Return the testbed's postgresql_parameters with changes, for `--data`."""
-    base = {
-        "max_connections": 100,
-        "shared_buffers": "128MB",
-        "max_wal_size": "512MB",
-        "archive_timeout": "60s",
-        "log_checkpoints": "on",
-    }
-    return f"postgresql_parameters={json.dumps(base | changes)}"
-
-
-def values(name: str) -> set[str]:
-    """Return the values of a parameter on all members."""
-    query = f"runuser -u postgres -- psql -XAtc 'SHOW {name}'"
-    return {bed.on(node, query) for node in bed.NODES}
 
 
 def lower_while_postmaster_hangs(node: str) -> None:

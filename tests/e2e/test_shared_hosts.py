@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from chaos.target import Target
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 from tests.testbed import control
 from tests.testbed.hosts import secrets_file, virtual_ip
 

@@ -10,10 +10,10 @@ import pytest
 
 from chaos import invariants
 from chaos.catalogue import CUT_POWER
-from tests.e2e import deadlines, prometheus, sites, test_drivers
-from tests.e2e import testbed as bed
-from tests.e2e.documentation import printed
-from tests.e2e.sites import Site
+from tests.e2e.support import deadlines, drivers, prometheus, sites
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import printed
+from tests.e2e.support.sites import Site
 from tests.testbed.hosts import STATE
 
 pytestmark = pytest.mark.long
@@ -178,17 +178,17 @@ def test_a_change_waits_for_a_promotion_if_the_old_primary_is_lost_in_it() -> No
 
 def test_drivers_find_the_site_that_writes() -> None:
     writing, following = ready_roles()
-    test_drivers.install(bed.on("node1", "cat /etc/pgha/sites.crt"))
+    drivers.install(bed.on("node1", "cat /etc/pgha/sites.crt"))
     addresses, password = (
         f"{writing.addresses[0]},{following.addresses[0]}",
         PARIS.login()["password"],
     )
     running = {
-        (driver, port): test_drivers.start(driver, port, addresses, password)
-        for driver in test_drivers.COMMANDS
+        (driver, port): drivers.start(driver, port, addresses, password)
+        for driver in drivers.COMMANDS
         for port in ("writes", "pooled writes")
     }
-    output = {key: test_drivers.read_until("ready", each.stdout) for key, each in running.items()}
+    output = {key: drivers.read_until("ready", each.stdout) for key, each in running.items()}
     following.run("pgha site switch")
     # Only node-postgres, which has the last address alone, would not notice this.
     bed.on(writing.nodes[0], "systemctl stop haproxy pgbouncer")

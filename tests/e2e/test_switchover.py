@@ -1,7 +1,7 @@
 """A switchover moves the primary if the cluster is healthy, and is refused otherwise."""
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 
 
 def switchover(*arguments: str) -> bed.Run:

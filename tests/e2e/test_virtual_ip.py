@@ -2,8 +2,8 @@
 
 import psycopg
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
 
 PROXIES = [name for name, host in bed.HOSTS.items() if "haproxy" in host.groups]
 WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"

@@ -16,10 +16,10 @@ from pgha.metrics import PORTS as _PORTS
 from pgha.patroni_config import dynamic_configuration
 from pgha.platforms import Platform as _Platform
 from pgha.sizing import Hardware as _Hardware
-from tests.clusters import ADDRESSES as _ADDRESSES
-from tests.clusters import FIVE_HOSTS as _FIVE_HOSTS
-from tests.clusters import REQUEST as _REQUEST
-from tests.clusters import cluster_with as _cluster_with
+from tests.support.clusters import ADDRESSES as _ADDRESSES
+from tests.support.clusters import FIVE_HOSTS as _FIVE_HOSTS
+from tests.support.clusters import REQUEST as _REQUEST
+from tests.support.clusters import cluster_with as _cluster_with
 
 _monitored = _cluster_with(monitoring_networks=["10.2.0.0/24"])
 _cluster = _replace(_monitored, hardware=_Hardware(8000, 4, 100000))

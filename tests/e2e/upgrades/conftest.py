@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from tests.e2e import testbed as bed
-from tests.e2e.upgrades.upgrading import change_settings
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import change_settings
 
 
 @pytest.fixture(scope="session")

@@ -7,13 +7,17 @@ from contextlib import contextmanager
 import psycopg
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.upgrades.upgrading import change_settings, pgha, publish_updates, writing
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import (
+    BEHIND_THE_POOLS,
+    change_settings,
+    pgha,
+    publish_updates,
+    writing,
+)
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
-# Clients of the pooled port keep their connections when these are upgraded.
-BEHIND_THE_POOLS = ("postgresql-17", "patroni", "pgbackrest", "etcd-server", "haproxy")
 
 
 def started(host: str, unit: str) -> str:

@@ -8,12 +8,19 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.upgrades.upgrading import CONFIRM, Clients, change_settings, pgha, writing
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import (
+    CONFIRM,
+    MAJOR,
+    Clients,
+    change_settings,
+    make_upgradable,
+    pgha,
+    writing,
+)
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("data")]
-MAJOR = ("upgrade", "--major", "18")
 UPGRADE = ("day2/upgrade_major.py", "-y", "--data", "major=18", "--data", "confirm=pgha")
 UNDO = ("day2/upgrade_undo.py", "-y", "--data", "confirm=pgha")
 STATE = "/var/lib/pgha-upgrade/state"
@@ -32,22 +39,11 @@ VACUUM ANALYZE;
 """
 # PostgreSQL 18 removes this join.
 SELF_JOIN = "SELECT max(a.city) FROM orders a JOIN orders b USING (id)"
-# 17.12 is newer than 18.6, which does not know this option of columns.
-WITHOUT_ATTVER = """
-UPDATE pg_attribute SET attoptions = nullif(
-    array(SELECT o FROM unnest(attoptions) o WHERE o NOT LIKE 'pg_attver=%'), '{}')
-WHERE array_to_string(attoptions, ',') LIKE '%pg_attver=%';
-"""
 
 
 @pytest.fixture(scope="module")
 def data(deployed: bed.Run) -> None:
     bed.sql(bed.primary(), DATA)
-
-
-def make_upgradable() -> None:
-    databases = ("postgres", "template1", "app")
-    bed.sql(bed.primary(), "".join(f"\\c {name}\n{WITHOUT_ATTVER}" for name in databases))
 
 
 @contextmanager

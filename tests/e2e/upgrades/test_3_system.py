@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.e2e import testbed as bed
-from tests.e2e.upgrades.upgrading import change_settings, pgha, writing
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import change_settings, pgha, writing
 from tests.testbed import containers, image, system
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from tests.e2e import deadlines
-from tests.e2e import testbed as bed
-from tests.e2e.documentation import printed
-from tests.e2e.folder import Folder, writing
-from tests.e2e.test_logical_replication import START, on_subscriber, received
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import printed
+from tests.e2e.support.folder import Folder, writing
+from tests.e2e.support.subscriber import START, on_subscriber, received
 
 pytestmark = pytest.mark.long
 PROXY = bed.HOSTS["haproxy"].address

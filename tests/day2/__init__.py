@@ -1,0 +1,1 @@
+"""Whole runs of deploy.py, verify.py and the scripts in day2/, on fake hosts."""

@@ -1,0 +1,1 @@
+"""What several modules of end-to-end tests share."""

@@ -1,0 +1,24 @@
+"""The results of the health checks."""
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from tests.e2e.support import testbed as bed
+
+
+def verify(*options: str) -> tuple[int, dict[str, str]]:
+    """Run the health checks; return the exit status and the result of each check by name."""
+    run = bed.pyinfra("verify.py", "-y", "--data", "verify_format=json", *options)
+    document = json.loads(run.stdout)
+    return run.code, {check["name"]: check["status"] for check in document["checks"]}
+
+
+@contextmanager
+def broken(host: str, break_command: str, repair_command: str) -> Iterator[None]:
+    """Break something on a host until the block ends."""
+    bed.on(host, break_command)
+    try:
+        yield
+    finally:
+        bed.on(host, repair_command)

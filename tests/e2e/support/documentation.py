@@ -1,0 +1,42 @@
+"""Run the documentation's commands as printed, except for what readers replace."""
+
+import os
+import re
+import subprocess
+from pathlib import Path
+from textwrap import dedent
+
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.testbed.hosts import SUBNETS
+
+ACCIDENT = "2026-03-01 14:29:00+01:00"
+EXAMPLES = {
+    "10.0.0.": f"{SUBNETS[bed.NAME]}.",  # hosts have the same last number as in the examples
+}
+
+
+def printed(page: str, text: str) -> str:
+    """Return the first commands on a page that contain a text."""
+    paragraph = next(
+        paragraph
+        for paragraph in (bed.ROOT / "docs" / f"{page}.md").read_text().split("\n\n")
+        if text in paragraph and (paragraph.startswith("    ") or "```" in paragraph)
+    )
+    return dedent(re.sub(r" *```.*\n?", "", paragraph))
+
+
+def adapted(commands: str) -> str:
+    for example, actual in EXAMPLES.items():
+        commands = commands.replace(example, actual)
+    return commands
+
+
+def run(commands: str, folder: Path = bed.ROOT, **environment: str) -> str:
+    """Run commands on this machine, and return their output."""
+    process = subprocess.run(
+        ["bash", "-euc", adapted(commands)], cwd=folder, env={**os.environ, **environment},
+        stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=deadlines.DEPLOY,
+    )  # fmt: skip
+    assert process.returncode == 0, f"{commands}\n{process.stdout}{process.stderr[-4000:]}"
+    return process.stdout

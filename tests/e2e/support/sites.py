@@ -1,0 +1,152 @@
+"""Two sites on the hosts of one testbed, with 50 ms between them. Needs PGHA_NODES=6."""
+
+import json
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+import psycopg
+import yaml
+
+from chaos import clients, invariants, steps
+from chaos.clients import LoadResult
+from chaos.load import LoadPlan
+from chaos.observations import Probe
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.folder import Folder
+from tests.testbed.hosts import gateway
+
+MILLISECONDS = 50
+DELAY = """[Service]
+ExecStart=/usr/bin/python3 /opt/delay.py {} {}
+[Install]
+WantedBy=multi-user.target
+"""
+
+
+class Site(Folder):
+    """A cluster whose database hosts also run HAProxy."""
+
+    def __init__(self, path: Path, nodes: Sequence[str], repository: str) -> None:
+        super().__init__(path)
+        self.name, self.nodes, self.repository = path.name, [*nodes], repository
+        self.hosts = [*nodes, repository]
+
+    def write(self, settings: str = "") -> None:
+        rules = [{"role": "all"}, {"networks": [gateway(bed.NAME)]}]
+        self.create(f"cluster_name = '{self.name}'\npostgresql_access_rules = {rules}\n{settings}")
+        self.describe(self.nodes, haproxy="_nodes[:2]", pgbackrest=self.repository)
+
+    def set(self, line: str) -> None:
+        with (self.path / "group_data" / "all.py").open("a") as settings:
+            settings.write(f"{line}\n")
+
+    @property
+    def addresses(self) -> list[str]:
+        return [bed.HOSTS[name].address for name in self.hosts]
+
+    def members(self) -> dict[str, tuple[str, str]]:
+        """Return the role and the state of each member."""
+        for node in self.nodes:
+            url = f"https://{bed.HOSTS[node].address}:8008/cluster"
+            if answer := bed.on(node, f"{bed.CURL} --fail {url}", check=False):
+                return {m["name"]: (m["role"], m["state"]) for m in json.loads(answer)["members"]}
+        return {}
+
+    def config(self) -> str:
+        """Return the dynamic configuration as JSON, or "" if the first member does not answer."""
+        url = f"https://{self.addresses[0]}:8008/config"
+        return bed.on(self.nodes[0], f"{bed.CURL} --fail {url}", check=False)
+
+    def is_set_to_write(self) -> bool:
+        config = self.config()
+        return bool(config) and "standby_cluster" not in json.loads(config)
+
+    def leader(self) -> str:
+        return next((name for name, (role, _) in self.members().items() if "leader" in role), "")
+
+    def is_in_role(self, role: str) -> bool:
+        members = self.members().values()
+        states = [state for own, state in members if own != "leader"]
+        is_complete = len(members) == len(self.nodes) and {*states} <= {"streaming"}
+        return is_complete and role in [own for own, _ in members]
+
+    def wait_writing(self) -> None:
+        bed.wait_until(f"{self.name} to write", lambda: self.is_in_role("leader"), deadlines.REJOIN)
+
+    def wait_following(self, seconds: float) -> None:
+        follows = partial(self.is_in_role, "standby_leader")
+        bed.wait_until(f"{self.name} to follow", follows, seconds)
+
+    def power(self, action: str) -> None:
+        bed.docker(action, *map(bed.container, self.hosts))
+
+    def logged(self, text: str, since: float) -> bool:
+        command = f"journalctl -q -u patroni --since @{since:.0f} | grep -F '{text}'"
+        return any(bed.on(node, command, check=False) for node in self.nodes)
+
+    def login(self) -> dict[str, str]:
+        trusted = self.path / "sites.crt"
+        trusted.write_text(bed.on(self.nodes[0], "cat /etc/pgha/sites.crt") + "\n")
+        password = yaml.safe_load((self.path / "secrets.yml").read_text())["roles"]["app"]
+        tls = {"sslmode": "verify-full", "sslrootcert": str(trusted)}
+        return {"user": "app", "dbname": "app", "password": password, **tls}
+
+
+def delay(site: Site, other: Site) -> None:
+    """Delay all packets from one site to the other, also after a reboot."""
+    for host in site.hosts:
+        bed.on(host, "cat >/opt/delay.py", stdin=(bed.ROOT / "tests/testbed/delay.py").read_text())
+        unit = DELAY.format(MILLISECONDS, " ".join(other.addresses))
+        bed.on(host, "cat >/etc/systemd/system/delay.service", stdin=unit)
+        bed.on(host, "systemctl enable --now delay")
+        route = f"ip route get {other.addresses[-1]} | grep delay"
+        bed.wait_until("the delay", partial(bed.on, host, route, check=False), 30)
+
+
+@contextmanager
+def cut(site: Site, other: Site, ports: Sequence[int] = ()) -> Iterator[None]:
+    """Drop the packets between the sites, with rules on the hosts of the first one."""
+    steps.isolate(ports=ports, peers=", ".join(other.addresses))(bed.TARGET, site.hosts)
+    try:
+        yield
+    finally:
+        steps.RECONNECT(bed.TARGET, site.hosts)
+
+
+@contextmanager
+def held_wal(writing: Site, member: str) -> Iterator[None]:
+    """Keep a member's PostgreSQL from receiving WAL. Its HAProxy still forwards writes."""
+    addresses = ", ".join(writing.addresses)
+    rules = f"""table inet pgha_wal {{ chain output {{ type filter hook output priority -300;
+        meta skuid postgres ip daddr {{ {addresses} }} tcp dport 5432 reject with tcp reset;
+    }}; }}"""
+    bed.on(member, steps.nft(rules))
+    try:
+        yield
+    finally:
+        bed.on(member, steps.nft("delete table inet pgha_wal"))
+
+
+@contextmanager
+def load(sites: Sequence[Site], through: Site) -> Iterator[LoadResult]:
+    """Write through one site's HAProxy, and probe each member: no two may accept writes."""
+    nodes = {name: bed.HOSTS[name].address for site in sites for name in site.nodes}
+    plan = LoadPlan(through.login(), (through.addresses[0], bed.RW), nodes=nodes, pause=0.05)
+    with clients.load(plan, through.path / f"observations-{time.time():.0f}.jsonl") as result:
+        yield result
+    probes = [item for item in result.observations if isinstance(item, Probe)]
+    assert invariants.split_brain(result.writes, probes, nodes) == []
+    print(f"{len(result.writes)} writes, none for {invariants.outage(result.writes):.1f} s")
+
+
+def accepts_writes(login: dict[str, str], node: str) -> bool:
+    options = {**login, "host": bed.HOSTS[node].address, "connect_timeout": "2"}
+    try:
+        with psycopg.connect(" ".join(f"{key}={value}" for key, value in options.items())) as db:
+            return db.execute("SELECT NOT pg_is_in_recovery()").fetchone() == (True,)
+    except psycopg.OperationalError:
+        return False

@@ -1,0 +1,63 @@
+"""Runs every operation with the cases in tests/operations/cases/<operation>/*.yaml."""
+
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+import yaml
+
+from tests.support import harness
+from tests.support.cases import CASES, operation_of
+from tests.support.clusters import ROOT, SECRET_VALUES
+
+
+@pytest.mark.parametrize("path", CASES, ids=lambda path: f"{path.parent.name}-{path.stem}")
+def test_operation(path: Path) -> None:
+    case = yaml.safe_load(path.read_text())
+    outcome = harness.run(operation_of(path), case)
+    harness.check(outcome, case)
+    for command in outcome.commands:
+        line = harness.line_of(command)
+        assert not [secret for secret in SECRET_VALUES.values() if secret in line]
+
+
+def test_every_operation_has_cases() -> None:
+    modules = ROOT / "operations"
+    with_cases = {path.parent.name for path in CASES}
+    for path in modules.rglob("*.py"):
+        parts = path.relative_to(modules.parent).with_suffix("").parts
+        module = import_module(".".join(parts).removesuffix(".__init__"))
+        operations = {
+            f"{module.__name__}.{name}".removeprefix("operations.")
+            for name, member in vars(module).items()
+            if getattr(member, "__module__", "") == module.__name__ and hasattr(member, "_inner")
+        }
+        missing = operations - with_cases - WITHOUT_CASES
+        assert not missing, (
+            f"add cases in {', '.join(f'tests/operations/cases/{m}/' for m in missing)}"
+        )
+
+
+# These only make sense in a whole run: test_deploy.py and the end-to-end tests cover them.
+WITHOUT_CASES = {
+    "checks.report.print_report",
+    "checks.run_checks",
+    "leaving.backups.set_aside",
+    "leaving.destroy.confirm",
+    "leaving.destroy.finish",
+    "leaving.members.drop_slots",
+    "leaving.members.require_replica",
+    "leaving.remove.announce",
+    "leaving.remove.edit_inventory",
+    "leaving.remove.forget_hosts",
+    "leaving.remove.note_hosts",
+    "monitoring.server.export_configuration",
+    "record.save",
+    "record.save_objects",
+    "run.barrier",
+    "secrets.create_file",
+    "secrets.create_file_of_second_site",
+    "secrets.write_client_certificate",
+    "status.print_note",
+    "util.wait.wait_for_all",
+}

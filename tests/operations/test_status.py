@@ -1,0 +1,100 @@
+"""The screen that day2/status.py prints, and every deploy at its end."""
+
+from typing import Any
+
+import pytest
+
+from facts.gate import Gate
+from operations import status
+from tests.support import harness
+
+OTHERS = ("node2", "node3")
+BACKUPS = {
+    "backups": [
+        {"label": "20250101-010000F", "type": "full", "stopped": 1735693200, "size": 31457280}
+    ]
+}
+
+
+def printed(capsys: pytest.CaptureFixture[str], info: Any = BACKUPS, **case: Any) -> str:
+    peers = {"pgbackrest": {"PgbackrestInfo": info}} | {n: {"GateState": None} for n in OTHERS}
+    harness.run(status.print_status, {"peers": peers} | case)
+    return capsys.readouterr().out
+
+
+def test_status_fits_on_a_screen(capsys: pytest.CaptureFixture[str]) -> None:
+    members = {"node1": "leader", "node2": "streaming synchronous lag=2048", "node3": "unreachable"}
+    screen = printed(capsys, facts={"PatroniStatus": members})
+    assert (
+        screen
+        == """
+Cluster pgha
+
+  Member  Host       Role            State        TL  Lag
+  node1   10.0.0.11  Leader          running      1
+  node2   10.0.0.12  Quorum Standby  streaming    1   2 KiB
+  node3   10.0.0.13                  unreachable
+
+Connect to
+  postgresql://app@10.0.0.31:5000/app?sslmode=verify-full     writes (primary)
+  postgresql://app@10.0.0.31:5001/app?sslmode=verify-full     reads (replicas)
+  postgresql://app@10.0.0.31:6432/app?sslmode=verify-full     pooled writes
+  postgresql://app@10.0.0.31:6432/app_ro?sslmode=verify-full  pooled reads
+  password     the entry app in secrets.yml
+  sslrootcert  copy /etc/pgha/ca.crt from any host
+
+Last backup: full 20250101-010000F, 2025-01-01 01:00 UTC, 30 MiB
+"""
+    )
+    assert max(map(len, screen.splitlines())) <= 100
+
+
+def test_status_says_why_no_member_is_promoted(capsys: pytest.CaptureFixture[str]) -> None:
+    members = {"node1": "replaying", "node2": "unreachable", "node3": "replaying"}
+    gate = Gate(True, "no member is promoted: the last commit may be only on node2", [])
+    screen = printed(capsys, facts={"PatroniStatus": members, "GateState": gate})
+    assert "\n\nNo member is promoted: the last commit may be only on node2.\n" in screen
+
+
+def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:
+    facts = {"PatroniStatus": None, "GateState": None}
+    assert "node1   10.0.0.11        unknown" in printed(capsys, facts=facts)
+    assert "Last backup: none" in printed(capsys, {"backups": [], "unreadable": ""}, facts=facts)
+    unreadable = {"backups": [], "unreadable": "no route to host"}
+    assert "Last backup: unknown, because no route" in printed(capsys, unreadable, facts=facts)
+    assert "unknown, because pgBackRest on" in printed(capsys, None, facts=facts)
+    active = ["node1", "node2", "node3"]
+    assert "does not include pgbackrest" in printed(capsys, facts=facts, active=active)
+
+
+def test_a_run_without_a_database_host_says_so(capsys: pytest.CaptureFixture[str]) -> None:
+    screen = printed(capsys, host="haproxy", active=["haproxy"])
+    assert "This run includes no database host" in screen
+
+
+def test_status_names_members_that_need_a_restart(capsys: pytest.CaptureFixture[str]) -> None:
+    members = {"node1": "leader", "node2": "streaming pending"}
+    screen = printed(capsys, facts={"PatroniStatus": members})
+    assert "\n\nPending: the next deploy restarts PostgreSQL on node2\n\n" in screen
+
+
+def test_status_says_where_the_live_page_is(capsys: pytest.CaptureFixture[str]) -> None:
+    monitored = {"groups": {"pgbackrest": ["pgbackrest", "monitoring"]}}
+    facts = {"PatroniStatus": {"node1": "leader"}}
+    screen = printed(capsys, facts=facts, cluster=monitored)
+    assert "  live page    pgha live opens it\n" in screen
+    viewers = {"monitoring_page_networks": ["10.2.0.0/24"]}
+    screen = printed(capsys, facts=facts, cluster=monitored | viewers)
+    assert "  live page    http://10.0.0.41:9090/consoles/cluster.html\n" in screen
+
+
+def test_a_deploy_ends_with_what_it_has_changed() -> None:
+    assert status.changes_table({}) == ["This deploy changed nothing."]
+    few = {"Configure HAProxy": ["haproxy"], "Configure etcd": ["node1", "node2", "node3", "node4"]}
+    assert status.changes_table(few) == [
+        "This deploy changed",
+        "  Configure HAProxy  haproxy",
+        "  Configure etcd     4 hosts",
+    ]
+    many = {f"Configure {number}": ["node1", "node2"] for number in range(11)}
+    assert status.changes_table(many) == ["This deploy made 22 changes on 2 hosts."]

@@ -1,0 +1,204 @@
+"""The command `pgha`, on the fake hosts and without any."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from operations.util.screen import in_own_terms
+from pgha import user_files
+from pgha.settings.options import OF_SCRIPTS, Options
+from tests.support.clusters import ROOT
+from tests.support.home import Home
+
+FAKE = str(ROOT / "tests" / "inventories" / "fake.py")
+HOSTS = """
+postgres = [("@fake/node1", {"address": "10.0.0.11"}), ("@fake/node2", {"address": "10.0.0.12"})]
+etcd = postgres[:1]
+haproxy = [("@fake/haproxy", {"address": "10.0.0.31"})]
+pgbackrest = [("@fake/backup", {"address": "10.0.0.41"})]
+"""
+
+
+@pytest.fixture
+def home(tmp_path: Path) -> Home:
+    return Home(tmp_path)
+
+
+def commands(home: Home) -> list[str]:
+    return re.findall(r"^  ([a-z][a-z-]+)  ", home.pgha("--help").stdout, re.MULTILINE)
+
+
+def test_help_lists_each_command_in_one_line(home: Home) -> None:
+    lines = home.pgha("--help").stdout.splitlines()
+    assert len(commands(home)) > 20
+    assert [line for line in lines if line.startswith("       ")] == []
+    assert [line for line in lines[1:] if line.endswith("...")] == []
+
+
+def test_every_command_has_an_example(home: Home) -> None:
+    for name in commands(home):
+        assert f"pgha {name}" in home.pgha(name, "--help").stdout.partition("\n\n")[2], name
+
+
+def test_a_deploy_prints_its_phases_and_the_result(home: Home) -> None:
+    done = home.pgha("deploy", "-c", FAKE)
+    assert done.returncode == 0, done.stderr
+    phases = re.findall(r"^  (.+?)  +\d+ s", done.stderr, re.MULTILINE)
+    assert phases[:4] == ["read the hosts", "packages", "system", "firewall"]
+    assert "Starting operation" not in done.stderr, "that is for the log"
+    assert "writes (primary)" in done.stdout
+    assert (home.path / ".ssh/known_hosts").exists(), "without it, pyinfra cannot connect"
+    (log,) = home.path.glob(".local/state/pgha/*/*.log")
+    assert "Starting operation: Install packages" in log.read_text()
+
+
+def test_a_failure_begins_with_the_error_and_names_the_log(home: Home) -> None:
+    error = home.refused("deploy", "-c", FAKE, PGHA_FAKE="old_patroni")
+    assert error.startswith("Error: patroni 3.3.0-1 on @fake/node2 is too old")
+    log = Path(error.splitlines()[-1].removeprefix("The complete log: "))
+    assert "too old" in log.read_text()
+
+
+def test_a_failed_operation_is_named_with_its_host(home: Home) -> None:
+    error = home.refused("switchover", "-c", FAKE)
+    assert "secrets.yml" in error, "there is no cluster yet"
+
+
+def test_verbose_prints_the_command_of_pyinfra(home: Home) -> None:
+    done = home.pgha("status", "-v", "-c", FAKE)
+    assert done.stderr.splitlines()[0].endswith("tests/inventories/fake.py day2/status.py -y")
+
+
+# --- what users bring -------------------------------------------------------------------------
+
+
+def test_a_new_folder_is_a_cluster(home: Home) -> None:
+    done = home.pgha(
+        "new", "shop", "--database", "10.1.0.1, 10.1.0.2 10.1.0.3",
+        "--haproxy", "10.1.0.4,10.1.0.5", "--backup", "10.1.0.6",
+        "--clients", "10.1.0.0/16,192.168.1.7", "--user", "admin",
+    )  # fmt: skip
+    assert done.returncode == 0, done.stderr
+    names = ("shop-node1", "shop-node3", "shop-haproxy2", "shop-backup")
+    text = (home.path / "shop" / "inventory.py").read_text()
+    assert [name for name in names if f'"{name}"' not in text] == []
+    settings = (home.path / "shop" / "group_data" / "all.py").read_text()
+    assert '["10.1.0.0/16", "192.168.1.7"]' in settings
+    assert "secrets" in (home.path / "shop" / ".gitignore").read_text()
+    assert "has a cluster already" in home.refused("new", "shop")
+
+
+def test_a_single_database_host_runs_everything(home: Home) -> None:
+    assert home.pgha("new", "staging", "--database", "10.1.0.1").returncode == 0
+    hosts = user_files.hosts(home.path / "staging" / "inventory.py")
+    assert {name for name, _ in hosts} == {"staging-node1"}
+
+
+@pytest.mark.parametrize(
+    ("option", "value", "problem"),
+    [("clients", "10.1.0.0/33", "is not a network"), ("backup", "10.0.0.1,10.0.0.2", "several"),
+     ("user", 'a"b', "cannot be used")],
+)  # fmt: skip
+def test_a_new_cluster_refuses_wrong_answers(
+    home: Home, option: str, value: str, problem: str
+) -> None:
+    assert problem in home.refused("new", "shop", f"--{option}", value)
+    assert not (home.path / "shop").exists()
+
+
+def test_without_a_cluster_a_command_says_how_to_get_one(home: Home) -> None:
+    assert "pgha new" in home.refused("status")
+    assert "there is no file or folder shop" in home.refused("-c", "shop", "status")
+
+
+@pytest.mark.parametrize(
+    ("content", "problem"),
+    [
+        (b"\xef\xbb\xbfx = 1\n", "line 1: the file starts with a byte order mark"),
+        ("x = 1\n# Büro\n".encode("latin-1"), "line 2: the file is not UTF-8"),
+        (b'x = [\n    ("a", {})\n    ("b", {}),\n]\n', "line 2: 'tuple' object is not callable"),
+        (b'x = [("a", {"x": 1 "y": 2})]\n', "line 1: invalid syntax. Perhaps you forgot a"),
+    ],
+)  # fmt: skip
+@pytest.mark.parametrize("name", ["inventory.py", "group_data/all.py"])
+def test_a_file_that_python_cannot_read_is_named_with_its_line(
+    home: Home, name: str, content: bytes, problem: str
+) -> None:
+    (home.path / "group_data").mkdir()
+    (home.path / "inventory.py").write_text(HOSTS)
+    (home.path / name).write_bytes(content)
+    for command in ("status", "live"):
+        assert f"{name}, {problem}" in home.refused(command)
+
+
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [
+        ("etcd = [_nodes[0]]", "inventory.py, line 6: NameError: name '_nodes' is not defined"),
+        ('etcd = [("@fake/node1", {"address": "10.0.0.99"})]', "@fake/node1 has two addresses"),
+    ],
+)
+def test_a_wrong_inventory_is_refused(home: Home, line: str, problem: str) -> None:
+    (home.path / "inventory.py").write_text(f"{HOSTS}{line}\n")
+    for command in ("status", "live"):
+        assert problem in home.refused(command)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "problem"),
+    [
+        (["deploy", "--set", "haproxy_rw_prt=5010"], "Did you mean haproxy_rw_port?"),
+        (["deploy", "--set", "candidate=node2"], "pgha deploy has no option or setting candidate"),
+    ],
+)
+def test_unknown_settings_are_refused(home: Home, arguments: list[str], problem: str) -> None:
+    assert problem in home.refused("-c", FAKE, *arguments)
+
+
+def test_a_setting_in_the_file_of_the_wrong_group_is_refused(home: Home) -> None:
+    (home.path / "inventory.py").write_text(HOSTS)
+    (home.path / "group_data").mkdir()
+    (home.path / "group_data" / "haproxy.py").write_text("postgresql_port = 6000\n")
+    assert "postgresql_port has no effect on @fake/haproxy" in home.refused("live")
+    (home.path / "group_data" / "haproxy.py").rename(home.path / "group_data" / "postgres.py")
+    assert "this cluster has no monitoring" in home.refused("live")
+
+
+def test_every_option_belongs_to_a_script() -> None:
+    assert {name for names in OF_SCRIPTS.values() for name in names} == Options.model_fields.keys()
+    assert [path for path in OF_SCRIPTS if not (ROOT / path).exists()] == []
+
+
+def test_the_live_page_of_a_cluster_without_monitoring(home: Home) -> None:
+    (home.path / "inventory.py").write_text(HOSTS)
+    assert "this cluster has no monitoring" in home.refused("live")
+
+
+def test_drift_as_json(home: Home) -> None:
+    done = home.pgha("drift", "--json", "-c", FAKE)
+    assert done.returncode == 3, done.stderr
+    assert json.loads(done.stdout)["drift"]
+
+
+@pytest.mark.parametrize(
+    ("message", "own"),
+    [
+        ("Add --data drop=old_shop to drop it.", "Add --drop old_shop to drop it."),
+        ("add --data new_repository=yes", "add --new-repository"),
+        ("add --data new_data=node3 to", "add --new-data node3 to"),
+        ("Look at `pyinfra inventory.py verify.py -y`.", "Look at `pgha check`."),
+        ("`day2/rotate_certificates.py --data ca=replace`", "`pgha rotate ca replace`"),
+        ("(day2/restore_undo.py).", "(pgha restore --undo)."),
+        ("day2/restore_undo.py --data target=2026T14Z", "pgha restore --undo 2026T14Z"),
+        ("with day2/restore.py --data target='latest',", 'with pgha restore "latest",'),
+        ("Add --data fault=all, or one of a, b.", "Add all, or one of a, b."),
+        ("Leave out candidate= to promote", "Leave out the candidate to promote"),
+        ("without phases= and --limit", "without --phases and --limit"),
+        ("leave load= out, or use database=app", "leave --load out, or use database=app"),
+        ("node_1 and {'a_b': 1}", "node_1 and {'a_b': 1}"),
+    ],
+)  # fmt: skip
+def test_messages_name_the_commands_of_pgha(message: str, own: str) -> None:
+    assert in_own_terms(message) == own

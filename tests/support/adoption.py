@@ -1,0 +1,34 @@
+"""Hosts with a server that can be adopted."""
+
+from typing import Any, cast
+
+from pgha.platforms import Platform
+from pgha.takeover import OldHost, Server
+from tests.support.clusters import cluster_with
+
+CLUSTER, PLATFORM = cluster_with(), Platform("debian", "trixie", 18)
+RUNNING = {
+    "port": "5432", "data_directory": "/data/pgdata", "wal_segment_size": "16MB", "ssl": "off",
+    "config_file": "/etc/postgresql/18/main/postgresql.conf", "archive_library": "",
+    "synchronous_standby_names": "", "data_checksums": "on", "checkpoint_timeout": "900s",
+    "max_connections": "100",
+}  # fmt: skip
+SERVER = Server(
+    version=18, identifier="1", in_recovery=False, configured={}, running=RUNNING,
+    secret_parameters=[], rules=[], locales=["en_US.UTF-8"], md5_roles=[], reserved_roles=[],
+    plain_clients=[], standbys=[], physical_slots=[], has_health_database=False,
+)  # fmt: skip
+BARE = OldHost(
+    flags=[], release="debian trixie", locales=["en_US.utf8"], listeners={22: "sshd"}, active=[],
+    virtual_ips=[], packages=[], servers=0, unit="", bin="", socket="", server=None, patronictl=[],
+    members=None, is_paused=False,
+)  # fmt: skip
+
+
+def bare(**changes: Any) -> OldHost:
+    return cast(OldHost, {**BARE, **changes})
+
+
+def running(of: Server = SERVER, **changes: Any) -> OldHost:
+    values = {"servers": 1, "unit": "postgresql@18-main.service", "bin": PLATFORM.postgresql_bin}
+    return bare(**{**values, "server": of, "socket": "/run/postgresql", **changes})

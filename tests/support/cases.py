@@ -1,0 +1,18 @@
+"""The cases of the operations."""
+
+from collections.abc import Callable
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+from tests.support.clusters import ROOT
+
+FOLDER = ROOT / "tests/operations/cases"
+CASES = sorted(FOLDER.glob("*/*.yaml"))
+
+
+def operation_of(path: Path) -> Callable[..., Any]:
+    """Return the operation that a case's folder names, such as `etcd.members.start`."""
+    module, _, name = path.parent.name.rpartition(".")
+    operation: Callable[..., Any] = getattr(import_module(f"operations.{module}"), name)
+    return operation

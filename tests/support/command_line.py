@@ -1,0 +1,88 @@
+"""Run pyinfra's command line in processes that share its imports, which take longer than a run.
+
+This module is also the program of the server that imports them once and forks for each run.
+"""
+
+import gevent.monkey
+
+if __name__ == "__main__":  # before all other imports, as in pyinfra's own entry point
+    gevent.monkey.patch_all()
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import traceback
+from collections.abc import Mapping
+from functools import cache
+from tempfile import TemporaryFile
+from typing import Any, NoReturn
+
+from tests.support.clusters import ROOT
+
+TIMEOUT = 60
+
+
+def run(arguments: tuple[str, ...], environment: Mapping[str, str]) -> tuple[int, str, str]:
+    """Return the exit status of a run, and what it has printed on stdout and stderr."""
+    with TemporaryFile("w+") as stdout, TemporaryFile("w+") as stderr:
+        server = _server()
+        assert server.stdin is not None
+        assert server.stdout is not None
+        files = [f"/proc/{os.getpid()}/fd/{file.fileno()}" for file in (stdout, stderr)]
+        job = {"arguments": arguments, "environment": dict(environment), "files": files}
+        server.stdin.write(json.dumps(job) + "\n")
+        server.stdin.flush()
+        code = int(server.stdout.readline())
+        return code, stdout.read(), stderr.read()
+
+
+@cache
+def _server() -> subprocess.Popen[str]:
+    return subprocess.Popen(
+        [sys.executable, "-m", "tests.support.command_line"],
+        cwd=ROOT, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+    )  # fmt: skip
+
+
+def _serve() -> None:
+    """Run the jobs from stdin, and print the exit status of each."""
+    for line in sys.stdin:
+        if (process := os.fork()) == 0:
+            _run(**json.loads(line))
+        _, status = os.waitpid(process, 0)
+        print(os.waitstatus_to_exitcode(status), flush=True)
+
+
+def _run(arguments: list[str], environment: dict[str, str], files: list[str]) -> NoReturn:
+    from pyinfra_cli.main import main
+
+    signal.alarm(TIMEOUT)
+    os.environ.clear()
+    os.environ.update(environment)
+    sys.path[:0] = filter(None, environment.get("PYTHONPATH", "").split(":"))
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    for number, path in enumerate(files, 1):
+        os.dup2(os.open(path, os.O_WRONLY), number)
+    sys.argv = ["pyinfra", *arguments]
+    code: Any = 0
+    try:
+        main()
+    except SystemExit as end:
+        code = end.code
+    except BaseException:
+        traceback.print_exc()
+        code = 1
+    if isinstance(code, str):
+        print(code, file=sys.stderr)
+        code = 1
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(code or 0)
+
+
+if __name__ == "__main__":
+    import pyinfra_cli.main  # noqa: F401
+
+    _serve()

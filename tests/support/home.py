@@ -1,0 +1,35 @@
+"""The home directory of a user of the command `pgha`."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+from tests.support.clusters import ROOT
+
+
+class Home:
+    """A user whose home directory is empty, and where all commands run."""
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+
+    def pgha(self, *arguments: str, **variables: str) -> "subprocess.CompletedProcess[str]":
+        environment = os.environ | {
+            "HOME": str(self.path), "XDG_STATE_HOME": "", "COLUMNS": "100",
+            "PGHA_SECRETS_FILE": str(self.path / "secrets.yml"),
+            "PYINFRA_FAKE_DELAY": "0", "PYINFRA_FAKE_DELAY_JITTER": "0",
+        }  # fmt: skip
+        return subprocess.run(
+            [sys.executable, str(ROOT / "pgha_cli"), *arguments], cwd=self.path,
+            env=environment | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        )  # fmt: skip
+
+    def refused(self, *arguments: str, **variables: str) -> str:
+        """Return the error of a command, which has a hint and no traceback."""
+        done = self.pgha(*arguments, **variables)
+        assert done.returncode == 1
+        assert done.stderr.startswith("Error: "), done.stderr
+        assert "HINT: " in done.stderr
+        assert "Traceback" not in done.stderr
+        return done.stderr

@@ -1,0 +1,210 @@
+"""The files that operations write to hosts."""
+
+import configparser
+from collections.abc import Iterator
+from functools import cache
+from typing import Any
+
+from operations import firewall, haproxy, keepalived, packages, pgbouncer, ssh_trust, system
+from operations.etcd import auth as etcd_auth
+from operations.etcd import members as etcd
+from operations.monitoring import exporters, server
+from operations.packages import updates
+from operations.patroni import early_failover, failover_slots, site, takeover
+from operations.patroni import members as patroni
+from operations.pgbackrest import clones, restore_test
+from operations.pgbackrest import hosts as pgbackrest
+from operations.pgbackrest import site as site_backups
+from operations.restore import recover
+from operations.tls import certificates
+from operations.upgrade.major import members as major_members
+from operations.upgrade.major import trial
+from pgha.cluster import Node
+from pgha.takeover import SCRIPT as ADOPT_SCRIPT
+from tests.support import adoption, harness
+from tests.support.clusters import (
+    ELSEWHERE,
+    FIVE_HOSTS,
+    OFFSITE,
+    READER,
+    SOURCE,
+)
+
+PLATFORMS = tuple(harness.PLATFORMS)
+PATRONI = {"debian": "/etc/patroni/config.yml", "el8": "/etc/patroni/patroni.yml"}
+PATRONI["el9"] = PATRONI["el8"]
+BARE: dict[str, Any] = {
+    "FilesAndUnits": {"paths": "none"},
+    "EtcdMembers": None,
+    "EtcdUsers": None,
+    "ServiceCertificates": "key",
+    "InstalledPackages": {},
+    "InterfaceOf": "eth0",
+    "AptSources": [],
+    "SshKeys": {
+        "public_key": "ssh-ed25519 AAAAuser",
+        "host_keys": ["ssh-ed25519 AAAAhost"],
+        "authorized_keys": [],
+        "known_hosts": [],
+    },
+}
+OPERATIONS: dict[str, list[Any]] = {
+    "etcd": [packages.install, etcd_auth.update_credentials, etcd.start],
+    "postgres": [
+        system.configure,
+        ssh_trust.exchange_keys,
+        pgbackrest.configure_database_host,
+        patroni.configure,
+        early_failover.start,
+        clones.configure_source,
+    ],
+    "haproxy": [system.configure, pgbouncer.create_user, haproxy.configure, pgbouncer.configure],
+    "pgbackrest": [
+        ssh_trust.exchange_keys,
+        pgbackrest.configure_repository_host,
+        restore_test.install_timers,
+        clones.allow_readers,
+    ],
+}
+TWO_PROXIES: dict[str, Any] = {
+    "groups": {"haproxy2": ["haproxy"]},
+    "addresses": {"haproxy2": "10.0.0.32"},
+    "haproxy_virtual_ip": "10.0.0.30",
+}
+MONITORED = {"groups": {"pgbackrest": ["pgbackrest", "monitoring"]}}
+
+
+@cache
+def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]:
+    """Return every file of a first deploy and of a restore, by host and path."""
+    contents: dict[tuple[str, str], str] = {}
+    for host, groups in FIVE_HOSTS.items():
+        case: dict[str, Any] = {
+            "cluster": {
+                "pgbackrest_transport": transport,
+                "pgbackrest_repositories": [OFFSITE, ELSEWHERE],
+                "clone_readers": [READER],
+                "clone_source": SOURCE,
+            },
+            "host": host,
+            "platform": platform,
+            "facts": BARE,
+            "peers": dict.fromkeys(FIVE_HOSTS, BARE),
+            "arguments": {
+                "has_ordinary_postgres": True,
+                "in_container": False,
+                "names": ["etcd-server", "postgresql-18"],
+                "peers": ["node1", "node2", "node3"] if host == "pgbackrest" else ["pgbackrest"],
+            },
+        }
+        own = [operation for group in groups for operation in OPERATIONS[group]]
+        for operation in [firewall.configure, certificates.issue, *own]:
+            outcome = harness.run(operation, case)
+            contents |= {(host, path): text for path, text in outcome.files.items()}
+    with_virtual_ip = {
+        "cluster": TWO_PROXIES,
+        "host": "haproxy",
+        "platform": platform,
+        "facts": BARE,
+    }
+    outcome = harness.run(keepalived.configure, with_virtual_ip)
+    contents |= {("haproxy", path): text for path, text in outcome.files.items()}
+    contents |= _monitoring(platform) | _upgrades(platform) | _sites(platform)
+    adopted = Node(adoption.CLUSTER, adoption.CLUSTER.host("node1"), adoption.PLATFORM)
+    part = takeover.Adoption("primary", adoption.running(), has_begun=False)
+    contents["node1", ADOPT_SCRIPT] = takeover.script(adopted, part)
+    logical = {"cluster": {"postgresql_parameters": {"wal_level": "logical"}}, "facts": BARE}
+    outcome = harness.run(failover_slots.configure, {**logical, "platform": platform})
+    contents |= {("node1", path): text for path, text in outcome.files.items()}
+    facts = BARE | {"RestoreProgress": {}}
+    restore = {"host": "node2", "platform": platform, "facts": facts}
+    outcome = harness.run(recover.write_plan, restore)
+    return contents | {("node2", path): text for path, text in outcome.files.items()}
+
+
+def _monitoring(platform: str) -> dict[tuple[str, str], str]:
+    """Return the files that export and collect metrics."""
+    contents: dict[tuple[str, str], str] = {}
+    case = {"cluster": MONITORED, "platform": platform, "facts": BARE}
+    for host, exporter in (("node1", "node"), ("node1", "postgres"), ("haproxy", "pgbouncer")):
+        arguments = {"exporter": exporter}
+        outcome = harness.run(exporters.configure, {**case, "host": host, "arguments": arguments})
+        contents |= {(host, path): text for path, text in outcome.files.items()}
+    for operation in (
+        server.configure_prometheus,
+        server.configure_alertmanager,
+        server.provide_dashboards,
+    ):
+        outcome = harness.run(operation, {**case, "host": "pgbackrest"})
+        contents |= {("pgbackrest", path): text for path, text in outcome.files.items()}
+    return contents
+
+
+def _sites(platform: str) -> dict[tuple[str, str], str]:
+    """Return the files that only a cluster with another site has."""
+    case = {"cluster": {"cluster_standby": "../lyon"}, "platform": platform, "facts": BARE}
+    runs: list[tuple[Any, str]] = [(site.start, "node1")]
+    runs += [(site_backups.configure, "node1"), (site_backups.configure, "pgbackrest")]
+    return {
+        (host, path): text
+        for operation, host in runs
+        for path, text in harness.run(operation, {**case, "host": host}).files.items()
+    }
+
+
+def _upgrades(platform: str) -> dict[tuple[str, str], str]:
+    """Return the files with which hosts upgrade themselves."""
+    members = {"node1": "leader", "node2": "streaming", "node3": "streaming"}
+    facts = BARE | {
+        "MajorProgress": {"plan": None}, "LastRun": "succeeded", "UpgradeReport": "passed",
+        "PatroniStatus": members, "CostlyStatements": [[1.0, "7", "app", "app", "SELECT 1"]],
+        "UpgradableServer": {"parameters": ["ssl"], "planner": ["work_mem = '4096'"]},
+    }  # fmt: skip
+    arguments = {"names": ["patroni"], "role": "replicas", "version": 19}
+    case = {"platform": platform, "facts": facts, "peers": {"node1": facts}, "arguments": arguments}
+    runs: list[tuple[Any, str]] = [(major_members.start, name) for name in members]
+    runs += [(updates.install, "node1"), (trial.upgrade_copy, "pgbackrest")]
+    return {
+        (host, path): text
+        for operation, host in runs
+        for path, text in harness.run(operation, {**case, "host": host}).files.items()
+    }
+
+
+def text_of(platform: str, host: str, path: str) -> str:
+    return written(platform)[host, path]
+
+
+def texts() -> Iterator[tuple[str, str, str]]:
+    """Yield host, path and text of every file on every platform."""
+    for platform in PLATFORMS:
+        for transport in ("ssh", "tls"):
+            for (host, path), text in written(platform, transport).items():
+                yield host, path, text
+
+
+def sections(text: str) -> dict[str, list[str]]:
+    """Return the lines of each section of haproxy.cfg."""
+    result: dict[str, list[str]] = {}
+    for line in text.splitlines():
+        if line and not line[0].isspace() and not line.startswith("#"):
+            result[line.strip()] = lines = []
+        elif line.strip() and not line.strip().startswith("#"):
+            lines.append(" ".join(line.split()))
+    return result
+
+
+HAPROXY_CFG = "/etc/haproxy/haproxy.cfg"
+
+
+def pgbouncer_ini(version: str = "1.26.1", **settings: Any) -> configparser.ConfigParser:
+    facts = {**BARE, "InstalledPackages": {"pgbouncer": version}}
+    case = {"host": "haproxy", "facts": facts, "cluster": settings}
+    return ini(harness.run(pgbouncer.configure, case).files["/etc/pgbouncer/pgbouncer.ini"])
+
+
+def ini(text: str, strict: bool = True) -> configparser.ConfigParser:
+    parser = configparser.ConfigParser(strict=strict, interpolation=None, delimiters=("=",))
+    parser.optionxform = str  # type: ignore[assignment, method-assign]
+    parser.read_string(text)
+    return parser

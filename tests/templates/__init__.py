@@ -1,0 +1,1 @@
+"""The files on hosts, and their scripts."""

@@ -1,0 +1,238 @@
+"""The alerts, evaluated by Prometheus' own promtool."""
+
+import subprocess
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+import yaml
+
+from operations.monitoring import server
+from pgha import dashboards
+from tests.support.alerts import ALERTS, RULES
+from tests.support.clusters import cluster_with
+
+PROMTOOL = Path(sys.executable).with_name("promtool")
+DISK = 'host="node1", fstype="ext4", mountpoint="/data"'
+
+# By alert: series that reach their limit after ten days, with the first value and the last one.
+SLOW: dict[str, dict[str, tuple[float, float]]] = {
+    "DiskFillsUp": {
+        f"node_filesystem_avail_bytes{{{DISK}}}": (1e9, 0),
+        f"node_filesystem_size_bytes{{{DISK}}}": (1e9, 1e9),
+    },
+    "ConnectionsAlmostUsed": {
+        'pg_stat_activity_count{host="node1"}': (0, 200),
+        'pg_settings_max_connections{host="node1"}': (200, 200),
+    },
+    "TransactionIdsRunOut": {
+        'pg_database_wraparound_age_datfrozenxid_seconds{host="node1"}': (0, 2.1e9)
+    },
+    "SlotRetainsWal": {
+        'pg_replication_slots_pg_wal_lsn_diff{host="node1", slot_name="node3"}': (0, 4e9),
+        'pg_settings_max_slot_wal_keep_size_bytes{host="node1"}': (4e9, 4e9),
+    },
+    "SlotLost": {'pg_replication_slot_wal_status{host="node1", wal_status="lost"}': (1, 1)},
+    "ArchivingFails": {
+        'pg_stat_archiver_failed_count{host="node1"}': (0, 1e5),
+        'pg_stat_archiver_archived_count{host="node1"}': (7, 7),
+    },
+    "CertificateExpires": {
+        'pgha_certificate_expires_timestamp_seconds{host="node1"}': (864000, 864000)
+    },
+    "EtcdAlmostFull": {
+        'etcd_mvcc_db_total_size_in_bytes{host="node1"}': (0, 2e9),
+        'etcd_server_quota_backend_bytes{host="node1"}': (2e9, 2e9),
+    },
+}
+# The same for a healthy cluster, whose values rise and fall without reaching a limit.
+QUIET = {
+    'up{job="node", host="node1"}': (1, 1),
+    'up{job="patroni", host="node1"}': (1, 1),
+    'patroni_primary{cluster="pgha", host="node1"}': (1, 1),
+    'patroni_primary{cluster="pgha", host="node2"}': (0, 0),
+    'patroni_quorum_standby{host="node1"}': (0, 0),
+    'patroni_quorum_standby{host="node2"}': (1, 1),
+    'patroni_sync_standby{host="node1"}': (0, 0),
+    'patroni_sync_standby{host="node2"}': (0, 0),
+    f"node_filesystem_avail_bytes{{{DISK}}}": (9e8, 8e8),
+    f"node_filesystem_size_bytes{{{DISK}}}": (1e9, 1e9),
+    'pg_stat_archiver_failed_count{host="node1"}': (3, 3),
+    'pg_stat_archiver_archived_count{host="node1"}': (7, 1e4),
+}
+
+
+def values(first: float, last: float, minutes: int) -> str:
+    """Return a series of ten days in promtool's notation, with a value every few minutes."""
+    count = 10 * 24 * 60 // minutes
+    return f"{first:.0f}{(last - first) / count:+f}x{count}"
+
+
+def run(
+    folder: Path,
+    series: dict[str, tuple[float, float]],
+    expected: dict[str, list[str]],
+    minutes: int = 60,
+    rules: str = RULES,
+) -> str:
+    """Return what promtool prints if the alerts that fire differ from the expected ones.
+
+    + expected: by time, the names of the alerts
+    """
+    (folder / "rules.yml").write_text(rules)
+    checks = [
+        {
+            "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
+            "eval_time": time,
+            "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in names],
+        }
+        for time, names in expected.items()
+    ]
+    test = {
+        "interval": f"{minutes}m",
+        "input_series": [
+            {"series": name, "values": values(*ends, minutes)} for name, ends in series.items()
+        ],
+        "promql_expr_test": checks,
+    }
+    document = {"rule_files": ["rules.yml"], "evaluation_interval": f"{minutes}m", "tests": [test]}
+    (folder / "test.yml").write_text(yaml.safe_dump(document))
+    done = subprocess.run(
+        [PROMTOOL, "test", "rules", folder / "test.yml"], capture_output=True, text=True
+    )
+    return "" if done.returncode == 0 else done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("alert", SLOW)
+def test_an_alert_fires_a_day_before_a_slow_outage(alert: str, tmp_path: Path) -> None:
+    others = ["CertificateExpiresSoon"] if alert == "CertificateExpires" else []
+    minutes = 15 if alert == "ArchivingFails" else 60  # it compares values of half an hour
+    assert run(tmp_path, QUIET | SLOW[alert], {"9d": sorted([alert, *others])}, minutes) == ""
+
+
+def test_no_alert_fires_for_a_healthy_cluster(tmp_path: Path) -> None:
+    assert run(tmp_path, QUIET, {"1d": [], "5d": [], "9d": []}) == ""
+
+
+def test_an_alert_fires_before_one_port_of_haproxy_is_full(tmp_path: Path) -> None:
+    sessions = {'haproxy_frontend_current_sessions{proxy="ro"}': (3600.0, 3600.0)}
+    assert run(tmp_path, QUIET | sessions, {"1d": ["HaproxyAlmostFull"]}) == ""
+
+
+FOLLOWING = {
+    'patroni_primary{cluster="pgha", host="node1"}': (0, 0),
+    'patroni_standby_leader{cluster="pgha", host="node1"}': (1, 1),
+    'patroni_quorum_standby{cluster="pgha", host="node1"}': (0, 0),
+    'patroni_sync_standby{cluster="pgha", host="node1"}': (0, 0),
+    'haproxy_backend_active_servers{host="haproxy", proxy="primary_now"}': (0, 0),
+    'haproxy_backend_active_servers{host="haproxy", proxy="other_site"}': (1, 1),
+}
+
+
+@pytest.mark.parametrize(
+    ("changes", "alerts"),
+    [
+        ({}, []),
+        ({"lag_seconds": 90}, ["SiteLags"]),
+        ({"lag_bytes": 1 << 30}, ["SiteLags"]),
+        ({"other_up": 0, "writers": 0}, ["NoSiteWrites", "OtherSiteDown"]),
+        ({"writers": 2}, ["BothSitesWrite"]),
+    ],
+)
+def test_a_following_site_has_only_the_alerts_of_sites(changes, alerts, tmp_path: Path) -> None:
+    metrics = {"lag_seconds": 1, "lag_bytes": 100, "other_up": 1, "writers": 1} | changes
+    series = {f'pgha_site_{name}{{cluster="pgha"}}': (n, n) for name, n in metrics.items()}
+    assert run(tmp_path, {**FOLLOWING, **series}, {"1d": alerts}) == ""
+
+
+# Ten days of the backup check: its labels, and metrics that grow with the time.
+CHECK = 'cluster="pgha", host="pgbackrest", stanza="pgha", check="archive"'
+RUNS, STOPPED = (0, 864000), (0, 0)
+
+
+@pytest.mark.parametrize(
+    ("finished", "last_backup", "backups", "alerts"),
+    [
+        (RUNS, RUNS, 3, []),
+        (RUNS, STOPPED, 3, ["BackupTooOld"]),
+        (RUNS, None, 0, ["BackupMissing"]),
+        # Nothing is known about the backups since then.
+        (STOPPED, STOPPED, 3, ["BackupCheckOverdue"]),
+    ],
+)
+def test_alerts_tell_old_backups_from_a_check_that_does_not_run(
+    finished: tuple[float, float],
+    last_backup: tuple[float, float] | None,
+    backups: int,
+    alerts: list[str],
+    tmp_path: Path,
+) -> None:
+    main = f'{CHECK}, repository="main"'
+    series = {
+        f"pgha_check_finished_timestamp_seconds{{{CHECK}}}": finished,
+        f"pgha_check_next_timestamp_seconds{{{CHECK}}}": (finished[0] + 3600, finished[1] + 3600),
+        f"pgha_check_duration_seconds{{{CHECK}}}": (60.0, 60.0),
+        f"pgha_check_backups{{{main}}}": (backups, backups),
+    }
+    if last_backup:
+        series[f"pgha_check_last_backup_timestamp_seconds{{{main}}}"] = last_backup
+    assert run(tmp_path, QUIET | series, {"2d": alerts}) == ""
+
+
+def test_every_alert_says_what_to_do() -> None:
+    assert len({rule["alert"] for rule in ALERTS}) == len(ALERTS) >= 25
+    for rule in ALERTS:
+        assert rule["labels"]["severity"] in ("warning", "critical")
+        assert [*rule["annotations"]] == ["summary", "condition", "impact", "action", "runbook"]
+
+
+@pytest.mark.parametrize(
+    ("networks", "address"), [([], "127.0.0.1"), (["10.2.0.0/24"], "10.0.0.41")]
+)
+def test_each_alert_links_to_its_entry_on_the_monitoring_host(
+    networks: list[str], address: str
+) -> None:
+    given = cluster_with(monitoring_page_networks=networks)
+    hosts = [
+        replace(h, groups=h.groups | {"monitoring"}) if h.is_repository else h for h in given.hosts
+    ]
+    given = replace(given, hosts=tuple(hosts))
+    page = server.alerts_page(given)
+    rules = [rule for g in yaml.safe_load(server.alerts(given))["groups"] for rule in g["rules"]]
+    assert len(rules) == len(ALERTS)
+    for rule in rules:
+        url, _, anchor = rule["annotations"]["runbook_url"].partition("#")
+        assert url == f"http://{address}:9090/consoles/alerts.html"
+        assert f'<section id="{anchor}">' in page
+    assert "<code>pgha deploy --phases certificates</code>" in page
+    assert "{{" not in page  # Prometheus would evaluate it
+
+
+def test_a_cluster_without_synchronous_replicas_has_no_alert_for_them() -> None:
+    given = cluster_with(cluster_durability="async")
+    rules = server.alerts(given)
+    assert "NoSynchronousStandby" in RULES
+    assert "NoSynchronousStandby" not in rules
+
+
+def test_pgbouncer_is_monitored_without_its_exporter(tmp_path: Path) -> None:
+    monitored = cluster_with(monitoring_networks=["10.2.0.0/24"])
+    given = replace(monitored, has_pgbouncer_exporter=False)
+    rules = server.alerts(given)
+    assert "pgbouncer" not in server.targets(given)
+    assert "pgbouncer_" not in rules + dashboards.render("overview", has_pgbouncer=False)
+    stopped = {'node_systemd_unit_state{name="pgbouncer.service", state="active"}': (0.0, 0.0)}
+    assert run(tmp_path, QUIET | stopped, {"1d": ["PoolerDown"]}, rules=rules) == ""
+
+
+def test_prometheus_reads_the_metrics_of_every_service() -> None:
+    jobs = server.targets(cluster_with(monitoring_networks=["10.2.0.0/24"]))
+    assert {job: [*hosts] for job, hosts in jobs.items()} == {
+        "node": ["node1", "node2", "node3", "haproxy", "pgbackrest"],
+        "postgres": ["node1", "node2", "node3"],
+        "patroni": ["node1", "node2", "node3"],
+        "etcd": ["node1", "node2", "node3"],
+        "pgbouncer": ["haproxy"],
+        "haproxy": ["haproxy"],
+    }

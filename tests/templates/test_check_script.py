@@ -1,0 +1,120 @@
+"""pgha-check: when a check of the backups fails, and what it reports to Prometheus."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from operations.util import files
+from tests.support.clusters import cluster_with
+
+LABEL = "20250105-010000F_20250106-010000D"
+
+
+def check(
+    folder: Path, action: str, job: str, output: str = "", status: int = 0, result: str = ""
+) -> subprocess.CompletedProcess[str]:
+    """Run pgha-check with a fake pgbackrest that prints `output` and exits with `status`."""
+    (folder / f"run-{job}").mkdir(exist_ok=True)
+    cluster = cluster_with(pgbackrest_metrics_path="/var/metrics")
+    restore_test = folder / "restore-test"
+    text = files.render(
+        "restore/pgha-check.j2",
+        cluster=cluster,
+        restore_test=restore_test,
+        pgbackrest="pgbackrest",
+        keep_reserve="keep-reserve",
+        numbers={"verify": 1, "verify-offsite": 2},
+        scheduled=["verify"],
+    )
+    text = text.replace("/run/pgha-check-", f"{folder}/run-").replace("/var/metrics", str(folder))
+    text = text.replace("/etc/systemd/system", str(folder))
+    for name, script in {
+        "pgbackrest": f'echo "$*" >>log\necho "{output}"\nexit {status}',
+        "restore-test": 'echo restore-test "$@"',
+        "keep-reserve": 'shift && "$@"',
+    }.items():
+        (folder / name).write_text(f"#!/bin/sh\n{script}\n")
+        (folder / name).chmod(0o755)
+    return subprocess.run(
+        ["/bin/sh", "-c", text, "check", action, job], cwd=folder, capture_output=True, text=True,
+        env={"PATH": f"{folder}:{os.environ['PATH']}", "SERVICE_RESULT": result}, timeout=30,
+    )  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("output", "status", "code"),
+    [("", 0, 0), ("status: ok", 0, 0), ("stanza: pgha\nstatus: error", 0, 1),
+     ("P00  ERROR: [028]: checksum", 0, 1), ("", 82, 1)],
+)  # fmt: skip
+def test_verify_fails_if_pgbackrest_reports_an_error(
+    tmp_path: Path, output: str, status: int, code: int
+) -> None:
+    assert check(tmp_path, "run", "verify", output, status).returncode == code
+
+
+def test_verify_reads_one_repository(tmp_path: Path) -> None:
+    check(tmp_path, "run", "verify-offsite")
+    calls = (tmp_path / "log").read_text().splitlines()
+    assert len(calls) == 1
+    assert "--repo=2" in calls[0]
+
+
+def test_the_result_of_a_restore_test_is_reported(tmp_path: Path) -> None:
+    done = check(tmp_path, "run", "restore-test")
+    assert done.stdout == f"restore-test run {tmp_path}/run-restore-test/recovered\n"
+    (tmp_path / "run-restore-test/started").write_text("0\n")
+    (tmp_path / "run-restore-test/recovered").write_text(f"{LABEL} 1736125300\n")
+    done = check(tmp_path, "report", "restore-test", result="success")
+    assert done.stdout == "restore-test clean\n"
+    text = (tmp_path / "pgha_check_restore-test.prom").read_text()
+    assert 'pgha_check_success{stanza="pgha",check="restore-test"} 1\n' in text
+    assert f'check="restore-test",backup="{LABEL}"}} 1736125300\n' in text
+    assert text.count("# TYPE ") == 4
+    assert not list(tmp_path.glob("*.new"))
+
+
+@pytest.mark.parametrize(
+    ("info", "metrics"),
+    [
+        ("status: error (no valid backups)", ["backups 0"]),
+        ("status: error (other)\n[HostConnectError] timeout", []),
+        (
+            "status: ok\n  timestamp start/stop: 2025-01-05 01:00:00+00 / 2025-01-05 01:02:00+00"
+            "\n  timestamp start/stop: 2025-01-06 01:00:00+00 / 2025-01-06 01:02:00+00",
+            ["backups 2", "last_backup_timestamp_seconds 1736125320"],
+        ),
+    ],
+)
+def test_the_backups_of_each_repository_are_reported(
+    tmp_path: Path, info: str, metrics: list[str]
+) -> None:
+    check(tmp_path, "report", "archive", info, result="success")
+    lines = (tmp_path / "pgha_check_archive.prom").read_text().splitlines()
+    labels = '{stanza="pgha",check="archive",repository="main"}'
+    expected = [f"pgha_check_{metric.replace(' ', f'{labels} ')}" for metric in metrics]
+    assert [line for line in lines if "repository=" in line] == expected
+
+
+def test_the_next_run_is_reported(tmp_path: Path) -> None:
+    (tmp_path / "pgha-check@verify.timer").write_text("[Timer]\nOnCalendar=2125-01-05 03:00\n")
+    check(tmp_path, "report", "verify", result="success")
+    text = (tmp_path / "pgha_check_verify.prom").read_text()
+    due = int(text.rpartition(" ")[2])
+    assert abs(due - 4891719600) <= 14 * 3600  # in the time zone of this machine
+
+
+def test_a_check_killed_at_its_start_is_reported(tmp_path: Path) -> None:
+    done = check(tmp_path, "report", "archive", result="timeout")
+    assert (done.returncode, done.stderr) == (0, "")
+    text = (tmp_path / "pgha_check_archive.prom").read_text()
+    assert 'pgha_check_success{stanza="pgha",check="archive"} 0\n' in text
+    assert 'pgha_check_duration_seconds{stanza="pgha",check="archive"} 0\n' in text
+
+
+def test_the_copy_is_removed_even_if_the_report_fails(tmp_path: Path) -> None:
+    (tmp_path / "pgha_check_restore-test.prom.new").symlink_to("/dev/full")
+    done = check(tmp_path, "report", "restore-test", result="exit-code")
+    assert done.returncode != 0
+    assert done.stdout == "restore-test clean\n"

@@ -1,0 +1,330 @@
+"""pgha-restore-test: what makes it pass or fail, and what it leaves behind.
+
+The script runs unchanged, with fake programs that behave as on the repository host.
+"""
+
+import fcntl
+import hashlib
+import os
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+
+from operations.util import files
+from tests.support.clusters import cluster_with
+
+LABEL, STOPPED = "20250105-010000F_20250106-010000D", 1736125210
+SEGMENTS = {f"0000000100000000000000{number:02X}": f"WAL {number}" for number in (9, 10, 11)}
+INFO = (
+    '[{"archive":[{"database":{"id":1,"repo-key":1},"id":"17-1","max":"x","min":"x"},'
+    '{"database":{"id":2,"repo-key":1},"id":"18-2","max":"x","min":"x"}],"backup":[%s],'
+    '"cipher":"aes-256-cbc","name":"pgha","status":{"code":0,"message":"ok"}}]'
+)
+BACKUP = (
+    '{"archive":{"start":"x","stop":"x"},"database":{"id":2,"repo-key":1},"error":false,'
+    '"info":{"delta":5,"repository":{"delta":1,"size":3},"size":%d},"label":"%s",'
+    '"lsn":{"start":"0/1","stop":"0/2"},"prior":null,"reference":null,'
+    '"timestamp":{"start":1,"stop":%d},"type":"full"}'
+)
+PGBACKREST = r"""#!/bin/sh
+case "$*" in
+    *info) cat info ;;
+    *repo-ls*18-2) cd wal && for file in *; do echo "${file%%????????-*}/$file.zst"; done ;;
+    *restore) [ ! -e refuse ] && mkdir -p work/data/base && echo "$*" >restored ;;
+    *archive-get*)
+        shift $(($# - 2))
+        [ ! -e unreachable ] || exit 103
+        file=$(ls wal/"$1"-* 2>/dev/null) || exit 1
+        cp "$file" "$2"
+        ;;
+esac
+"""
+# Like PostgreSQL, recovers the segments in order until restore_command fails.
+PG_CTL = r"""#!/bin/sh
+case "$1" in
+    start)
+        for number in 09 0A 0B 0C; do
+            ./script wal 0000000100000000000000$number got
+            status=$?
+            [ $status -le 125 ] || exit 0
+            [ $status = 0 ] || break
+            echo "00000000000000$number" >reached
+        done
+        [ -e slow ] && echo starting >work/data/postmaster.pid && exit
+        echo 'ready   ' >work/data/postmaster.pid
+        ;;
+    status) [ -e work/data/postmaster.pid ] ;;
+    stop) rm -f work/data/postmaster.pid ;;
+esac
+"""
+PG_DUMP = r"""#!/bin/sh
+[ -e work/data/postmaster.pid ] || exit 1
+echo "$*" >dumped
+while [ "$1" != -f ]; do shift; done
+echo a dump >"$2"
+"""
+PSQL = r"""#!/bin/sh
+case "$*" in
+    *'-d app -c SELECT'*) echo 1000 ;;
+    *'-d app'*) cat >>moved; ! grep -q nothing moved ;;
+    *pg_last_wal_replay_lsn*) cat reached ;;
+    *pg_last_xact_replay_timestamp*) echo 1736125300 ;;
+    *) echo 1000 ;;
+esac
+"""
+
+
+class RestoreTest:
+    """The script in a folder with a repository and fake programs."""
+
+    def __init__(self, folder: Path, **settings: str) -> None:
+        self.folder, self.work = folder, folder / "work"
+        self.work.mkdir()
+        (folder / "wal").mkdir()
+        for name, content in SEGMENTS.items():
+            self.segment(name).write_text(content)
+        self.set_backups((31457280, LABEL))
+        for name, text in {
+            "pgbackrest": PGBACKREST,
+            "pg_ctl": PG_CTL,
+            "psql": PSQL,
+            "pg_dump": PG_DUMP,
+            "pg_amcheck": "#!/bin/sh\n[ ! -e damaged ]\n",
+            "pg_controldata": "#!/bin/sh\necho 'max_prepared_xacts setting:           7'\n",
+            "sleep": "#!/bin/sh\n",
+            "keep-reserve": files.render("pgbackrest/pgha-keep-reserve.j2"),
+            "script": self._script(**settings),
+        }.items():
+            (folder / name).write_text(text)
+            (folder / name).chmod(0o755)
+
+    def _script(self, query: str = "''", expected: str = "''") -> str:
+        cluster = cluster_with(pgbackrest_restore_test_path="/data/pgha-restore-test")
+        text = files.render(
+            "restore/pgha-restore-test.j2", cluster=cluster, bin=self.folder, config="/etc/x.conf",
+            keep_reserve="./keep-reserve",
+            libraries="pgaudit",
+            wal_mib=1024,
+            query=query, expected=expected,
+        )  # fmt: skip
+        return text.replace("/data/pgha-restore-test", str(self.work))
+
+    def segment(self, name: str) -> Path:
+        """Return the path of an archived segment: pgBackRest adds its SHA-1 to the name."""
+        checksum = hashlib.sha1(SEGMENTS[name].encode(), usedforsecurity=False).hexdigest()
+        return self.folder / "wal" / f"{name}-{checksum}"
+
+    def set_backups(self, *sizes_and_labels: tuple[int, str]) -> None:
+        backups = [BACKUP % (size, label, STOPPED) for size, label in sizes_and_labels]
+        (self.folder / "info").write_text(INFO % ",".join(backups))
+
+    def touch(self, name: str) -> None:
+        (self.folder / name).touch()
+
+    def call(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            ["./script", *arguments], cwd=self.folder, capture_output=True, text=True, timeout=30
+        )
+
+    def run(self) -> subprocess.CompletedProcess[str]:
+        return self.call("run", "result")
+
+    def fails(self, *words: str) -> None:
+        done = self.run()
+        assert done.returncode == 1
+        assert not (self.folder / "result").exists()
+        for word in words:
+            assert word in done.stderr, done.stderr
+
+
+@pytest.fixture
+def restore_test(tmp_path: Path) -> RestoreTest:
+    return RestoreTest(tmp_path)
+
+
+def test_a_good_backup_passes(restore_test: RestoreTest) -> None:
+    restore_test.set_backups((99 << 50, "20250105-010000F"), (31457280, LABEL))
+    done = restore_test.run()
+    assert done.returncode == 0, done.stderr
+    assert (restore_test.folder / "result").read_text() == f"{LABEL} 1736125300\n"
+    restored = (restore_test.folder / "restored").read_text()
+    assert f"--config=/etc/x.conf --stanza=pgha --set={LABEL}" in restored
+    assert f"--tablespace-map-all={restore_test.work}/tablespaces" in restored
+
+
+def test_the_copy_is_isolated(restore_test: RestoreTest) -> None:
+    restore_test.run()
+    lines = (restore_test.work / "postgresql.conf").read_text().splitlines()
+    assert "listen_addresses = ''" in lines
+    assert "archive_mode = off" in lines
+    assert "max_logical_replication_workers = 0" in lines
+    assert "max_prepared_transactions = 7" in lines
+    assert f"unix_socket_directories = '{restore_test.work}'" in lines
+    # Settings from ALTER SYSTEM on the primary would override these.
+    assert (restore_test.work / "data/postgresql.auto.conf").read_text() == ""
+    assert not (restore_test.work / "data/postmaster.pid").exists(), "PostgreSQL is still running"
+
+
+def test_a_damaged_last_segment_fails(restore_test: RestoreTest) -> None:
+    last = restore_test.segment("00000001000000000000000B")
+    last.write_text("WAL 1l")
+    restore_test.fails(
+        "could not restore 00000001000000000000000B from the repository: wrong checksum",
+        "could not recover",
+    )
+
+
+def test_an_unreachable_repository_fails(restore_test: RestoreTest) -> None:
+    restore_test.touch("unreachable")
+    restore_test.fails(
+        "could not restore 000000010000000000000009 from the repository: exit status 103",
+        "could not recover",
+    )
+
+
+def test_a_missing_segment_fails(restore_test: RestoreTest) -> None:
+    restore_test.segment("00000001000000000000000A").unlink()
+    restore_test.fails("recovers to segment 0000000000000009 only", "goes on to 000000000000000B")
+
+
+def test_segments_archived_during_the_test_are_ignored(restore_test: RestoreTest) -> None:
+    restore_test.run()
+    name = "00000001000000000000000C"
+    (restore_test.folder / "wal" / f"{name}-{'0' * 40}").touch()
+    assert restore_test.call("wal", name, "got").returncode == 1
+
+
+def test_a_missing_history_is_not_an_error(restore_test: RestoreTest) -> None:
+    assert restore_test.call("wal", "00000002.history", "got").returncode == 1
+    restore_test.touch("unreachable")
+    assert restore_test.call("wal", "00000002.history", "got").returncode == 200
+
+
+def test_a_failed_restore_fails(restore_test: RestoreTest) -> None:
+    restore_test.touch("refuse")
+    restore_test.fails()
+
+
+def test_damage_found_by_pg_amcheck_fails(restore_test: RestoreTest) -> None:
+    restore_test.touch("damaged")
+    restore_test.fails(f"pg_amcheck found damage in {LABEL}")
+
+
+def test_too_little_free_space_fails_before_the_restore(restore_test: RestoreTest) -> None:
+    restore_test.set_backups((1 << 60, LABEL))
+    restore_test.fails(f"{LABEL} needs 1209462791577 MiB in {restore_test.work}, and ")
+    assert not (restore_test.folder / "restored").exists()
+
+
+def test_no_backup_fails(restore_test: RestoreTest) -> None:
+    restore_test.set_backups()
+    restore_test.fails("the repository holds no backup")
+
+
+def test_the_query_has_to_return_the_expected_answer(tmp_path: Path) -> None:
+    for name, expected in (("right", "1000"), ("wrong", "1001")):
+        (tmp_path / name).mkdir()
+        restore_test = RestoreTest(
+            tmp_path / name, query="'SELECT count(*) FROM t'", expected=expected
+        )
+        if name == "right":
+            assert restore_test.run().returncode == 0
+        else:
+            restore_test.fails("the query returned '1000', not '1001'")
+
+
+# --- restore of tables ------------------------------------------------------------------------
+
+TARGET = "recovery_target_timeline = '1'\nrecovery_target_name='before'"
+
+
+def dump(restore_test: RestoreTest, tables: str, *labels: str) -> subprocess.CompletedProcess[str]:
+    file = str(restore_test.work / "dumps/app.dump")
+    more = ("app", "restored_1", tables, TARGET, "31457280")
+    return restore_test.call("dump", file, *more, *(labels or (LABEL,)))
+
+
+def test_tables_are_dumped_from_a_copy_at_the_target(restore_test: RestoreTest) -> None:
+    done = dump(restore_test, "public.orders items")
+    assert done.returncode == 0, done.stderr
+    assert (restore_test.work / "dumps/app.dump").read_text() == "a dump\n"
+    assert f"--set={LABEL}" in (restore_test.folder / "restored").read_text()
+    options = (restore_test.folder / "dumped").read_text()
+    assert "-n restored_1 --section=pre-data --section=data --no-owner" in options
+    moved = (restore_test.folder / "moved").read_text()
+    assert "'public.orders'::regclass UNION" in moved
+    assert "'items'::regclass UNION" in moved
+    assert "DO $$\n" in moved
+    assert "CREATE TABLE restored_1.pgha_large_objects" in moved
+    assert [path.name for path in restore_test.work.iterdir()] == ["dumps"], (
+        "the copy was not removed"
+    )
+
+
+def test_a_whole_database_is_dumped_unchanged(restore_test: RestoreTest) -> None:
+    assert dump(restore_test, "").returncode == 0
+    options = (restore_test.folder / "dumped").read_text().split()
+    assert options[:5] == ["-h", str(restore_test.work), "-U", "postgres", "-Fc"]
+    assert "-n" not in options
+    assert not (restore_test.folder / "moved").exists()
+
+
+def test_recovery_ends_at_the_target(restore_test: RestoreTest) -> None:
+    (restore_test.folder / "pg_dump").write_text(
+        f"#!/bin/sh\ncp {restore_test.work}/postgresql.conf .\nexit 1\n"
+    )
+    assert dump(restore_test, "").returncode == 1
+    lines = (restore_test.folder / "postgresql.conf").read_text().splitlines()
+    assert [line for line in lines if "target" in line] == TARGET.splitlines()
+    assert not (restore_test.work / "dumps/app.dump").exists()
+
+
+def test_an_older_backup_is_tried_if_the_newest_does_not_lead_to_the_target(
+    restore_test: RestoreTest,
+) -> None:
+    (restore_test.folder / "pg_ctl").write_text(
+        PG_CTL.replace("start)", f"start) grep -q {LABEL} restored && exit 1")
+    )
+    assert dump(restore_test, "items", LABEL, "20250101-010000F").returncode == 0
+    assert "--set=20250101-010000F" in (restore_test.folder / "restored").read_text()
+    done = dump(restore_test, "items", LABEL)
+    assert "the restore of tables failed: no backup leads to the target" in done.stderr
+
+
+def test_a_missing_table_fails_and_leaves_no_dump(restore_test: RestoreTest) -> None:
+    done = dump(restore_test, "orders nothing")
+    assert done.returncode == 1
+    assert "could not find table nothing at the target" in done.stderr
+    assert list((restore_test.work / "dumps").iterdir()) == []
+
+
+def test_a_second_run_is_refused_and_removes_nothing(restore_test: RestoreTest) -> None:
+    with _locked(restore_test.work):
+        restore_test.fails("another restore is running")
+        assert "another restore is running" in dump(restore_test, "items").stderr
+        (restore_test.work / "data").mkdir()
+        assert restore_test.call("clean").returncode == 0
+        assert (restore_test.work / "data").exists()
+
+
+@contextmanager
+def _locked(folder: Path) -> Iterator[None]:
+    """Lock a folder like a running script."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    fcntl.flock(descriptor, fcntl.LOCK_EX)
+    try:
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def test_leftovers_of_a_killed_run_are_removed(restore_test: RestoreTest) -> None:
+    for name in ("data", "tablespaces"):
+        (restore_test.work / name / "base").mkdir(parents=True)
+    (restore_test.work / ".s.PGSQL.5432.lock").touch()
+    assert restore_test.run().returncode == 0
+    assert restore_test.call("clean").returncode == 0
+    assert list(restore_test.work.iterdir()) == []
