@@ -321,7 +321,7 @@ DOUBLE: dict[str, Fault] = {
             "the only replica with the last commits crashes while the primary's host loses power",
             primary_then_replicas,
             in_order(on(2, delay_replay), last(2), on(1, isolate_from_primary), last(1),
-                     on(0, CUT_POWER), on(1, RECONNECT), on(2, send_signal("KILL", POSTMASTER))),
+                     on(0, CUT_POWER), on(1, RECONNECT), on(2, shell("pkill -KILL -x postgres"))),
             on(0, power("start")), prepare=on(0, wait_for_early_failover), changes_primary=True,
         ),
         Fault(

@@ -129,11 +129,12 @@ def routing_errors(
 
 
 def _was_available(checks: Sequence[ReplicaCheck], read: Read) -> bool:
-    """Return whether a replica passed all checks, without a gap, until the read had ended."""
+    """Return whether a replica passed all checks, without a gap, until after the read."""
     since = read.began - ROUTING_SECONDS
     times = [check.at for check in checks]
-    recent = checks[bisect_left(times, since) : bisect_right(times, read.ended)]
-    marks = [since, *(check.at for check in recent), read.ended]
+    # It may have failed between the last check before the read and the read itself.
+    recent = checks[bisect_left(times, since) : bisect_right(times, read.ended) + 1]
+    marks = sorted([since, *(check.at for check in recent), read.ended])
     longest_gap = max(later - earlier for earlier, later in pairwise(marks))
     return longest_gap < MAX_CHECK_GAP_SECONDS and all(check.passed for check in recent)
 

@@ -53,7 +53,7 @@ def actions(deploy: Step) -> list[tuple[float, Fault]]:
         (0.4, Fault("replica lags in receiving", "", replica, steps.isolate_from_primary,
                     steps.RECONNECT, duration=10)),
         (0.15, Fault("replica lags in replay", "", replica, steps.delay_replay,
-                     steps.RESUME_REPLAY, duration=10)),
+                     steps.THAW, duration=10)),
         (0.4, Fault("switchover is scheduled", "", replica, steps.SCHEDULE_SWITCHOVER)),
         (0.1, Fault("patronictl switchover", "", replica, switchover)),
         (0.1, Fault("patronictl failover", "", replica, patronictl(f"failover {to_host}"))),
@@ -130,7 +130,7 @@ def as_fault(round_: Round, log: Callable[[str], None]) -> Fault:
     name = " + ".join(event.fault.name for event in round_.faults)
     return Fault(
         name, "", choose, inject, prepare=main.prepare, count=len(round_.faults),
-        clean_up=steps.on(0, steps.CANCEL_SWITCHOVER), clients=round_.clients,
+        clean_up=steps.cancel_switchover, clients=round_.clients,
     )  # fmt: skip
 
 
@@ -197,8 +197,7 @@ def _repair(target: Target) -> None:
         if host not in members:
             return
         wait_until(f"systemd on {host}", lambda: target.output(host, "systemctl show -p Version"))
-        thaw = steps.shell("pkill -CONT -u postgres || true")
-        for step in (steps.RECONNECT, thaw, START_ETCD_NOW, steps.RESUME_REPLAY):
+        for step in (steps.RECONNECT, steps.THAW, START_ETCD_NOW):
             with suppress(TargetError):
                 step(target, [host])
 

@@ -141,17 +141,25 @@ SCHEDULE_SWITCHOVER = patronictl(
     "switchover {cluster} --leader {primary} --candidate {host} --force"
     " --scheduled $(date -Iseconds -d tomorrow)"
 )
-CANCEL_SWITCHOVER = patronictl("flush {cluster} switchover --force")
+
+
+def cancel_switchover(target: Target, _: Sequence[str]) -> None:
+    patronictl("flush {cluster} switchover --force")(target, [target.primary()])
 
 
 def delay_replay(target: Target, hosts: Sequence[str]) -> None:
-    """Pause the replay on replicas, and write WAL that will take them seconds to replay."""
-    sql("SELECT pg_wal_replay_pause()")(target, hosts)
-    ballast = "CREATE TABLE pgha_ballast AS SELECT generate_series(1, 3000000)"
-    sql(f"BEGIN; {ballast}; DROP TABLE pgha_ballast; COMMIT")(target, [target.primary()])
+    """Freeze the replay on replicas, and write WAL that will take them seconds to replay.
+
+    Patroni would end a pause by pg_wal_replay_pause().
+    """
+    shell("pkill -STOP -f '^postgres: .*startup'")(target, hosts)
+    ballast = "CREATE TABLE pgha_ballast AS SELECT generate_series(1, 2000000)"
+    if primary := target.primary():
+        sql(f"BEGIN; {ballast}; DROP TABLE pgha_ballast; COMMIT")(target, [primary])
 
 
-RESUME_REPLAY = sql("SELECT pg_wal_replay_resume() WHERE pg_is_in_recovery()")
+THAW = shell("pkill -CONT -u postgres || true")
+"""Continues Patroni and all processes of PostgreSQL."""
 
 
 def on(number: int, step: Step) -> Step:

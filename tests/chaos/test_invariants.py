@@ -121,6 +121,11 @@ def test_read_from_the_primary_is_allowed(replica_checks: list[ReplicaCheck]) ->
     assert read_from_primary(replica_checks) == []
 
 
+def test_read_from_the_primary_is_allowed_if_the_next_check_of_the_replica_fails() -> None:
+    failed = checks("node2", 30, since=21, passed=False)
+    assert read_from_primary([*checks("node2", 20), *failed]) == []
+
+
 def test_write_that_is_routed_to_a_replica() -> None:
     read_only = Write(1, 0.0, 0.1, "failed", error="read-only", was_read_only=True)
     assert len(invariants.routing_errors([read_only], [], [], NODES)) == 1
