@@ -119,6 +119,8 @@ class Service:
         elif step is votes.Step.RELEASE and self.etcd.commit(votes.release(keys), keys):
             print(f"released the leader lock of {keys.leader}: no replica reaches it")
             self.etcd.revoke(keys[LOCK].lease)  # or its Patroni would take the lease for the lock
+        elif step is votes.Step.CANCEL_SWITCHOVER and self.etcd.commit(votes.cancellation(), keys):
+            print("canceled the switchover: its candidate has not taken the leader lock")
         if obstacle := votes.obstacle(keys, voter):
             return f"off: {obstacle}"
         is_lost = voter.unreachable >= votes.PART_OF_TTL * keys.ttl

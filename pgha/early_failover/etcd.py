@@ -12,7 +12,7 @@ from http.client import HTTPException, HTTPResponse, HTTPSConnection
 from threading import Thread
 from typing import Any
 
-from .keys import CONFIG, GATE, LOCK, MEMBERS, SYNC, VOTES, Key, Keys, Transaction
+from .keys import CONFIG, GATE, LOCK, MEMBERS, SWITCHOVER, SYNC, VOTES, Key, Keys, Transaction
 
 # A request that etcd has passed on to a lost leader is never answered, so waiting is short. It gets
 # longer while etcd is slow, or no request would succeed.
@@ -56,7 +56,7 @@ class Etcd:
     def read(self) -> Keys:
         """Return the current keys. A member without a quorum does not answer."""
         self.has_changed = False
-        ranges = [{"key": self._key(name)} for name in (LOCK, SYNC, CONFIG)]
+        ranges = [{"key": self._key(name)} for name in (LOCK, SYNC, CONFIG, SWITCHOVER)]
         ranges += [
             {"key": self._key(folder), "range_end": self._key(f"{folder[:-1]}0")}  # "0" follows "/"
             for folder in (MEMBERS, VOTES, GATE)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
-LOCK, SYNC, CONFIG, MEMBERS = "leader", "sync", "config", "members/"
+LOCK, SYNC, CONFIG, SWITCHOVER, MEMBERS = "leader", "sync", "config", "failover", "members/"
 VOTES, GATE = "early-failover/", "gate/"
 
 

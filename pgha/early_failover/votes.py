@@ -11,7 +11,7 @@ A wrong vote can cause a needless failover, but cannot lose a commit: the gate p
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from .keys import CONFIG, LOCK, SYNC, VOTES, Keys, Transaction
+from .keys import CONFIG, LOCK, SWITCHOVER, SYNC, VOTES, Keys, Transaction
 
 # The primary is lost if it is unreachable for this part of the TTL: 3 of 20 seconds.
 PART_OF_TTL = 0.15
@@ -22,7 +22,7 @@ class Voter:
     """What this member has observed.
 
     + replicas: how many the inventory has
-    + lock_age: for how many seconds it has seen this revision of the lock
+    + lock_age: for how many seconds it has seen this revision of the lock, or no lock
     + unreachable: for how many seconds the host that holds the lock has not answered
     + is_on: the settings allow an early failover, and Patroni calls the gate
     """
@@ -39,6 +39,7 @@ class Step(Enum):
     VOTE = auto()
     RELEASE = auto()
     WITHDRAW = auto()
+    CANCEL_SWITCHOVER = auto()
 
 
 def obstacle(keys: Keys, voter: Voter) -> str:
@@ -63,6 +64,11 @@ def obstacle(keys: Keys, voter: Voter) -> str:
 
 
 def next_step(keys: Keys, voter: Voter) -> Step:
+    # While a switchover is requested or scheduled, all members leave the lock to its candidate. But
+    # that never takes it if it is no synchronous standby any more.
+    is_requested = keys.document(SWITCHOVER).get("leader") and not keys.is_paused
+    if is_requested and not keys.leader and voter.lock_age >= keys.ttl / 2:
+        return Step.CANCEL_SWITCHOVER
     if obstacle(keys, voter) or voter.unreachable < PART_OF_TTL * keys.ttl:
         # Version 0.2.0 votes with the revision alone.
         is_standing = keys[VOTES + voter.name].value in (_ballot(keys), str(keys[LOCK].revision))
@@ -88,6 +94,10 @@ def vote(keys: Keys, name: str) -> Transaction:
 
 def withdrawal(name: str) -> Transaction:
     return Transaction([LOCK], {VOTES + name: None})
+
+
+def cancellation() -> Transaction:
+    return Transaction([LOCK, SWITCHOVER], {SWITCHOVER: None})
 
 
 def release(keys: Keys) -> Transaction:

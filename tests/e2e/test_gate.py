@@ -147,6 +147,20 @@ def test_a_person_can_accept_the_loss_of_a_primary_that_has_committed_alone(memb
 
 
 @pytest.mark.long
+def test_a_scheduled_switchover_does_not_keep_the_only_copy_from_its_promotion(members) -> None:
+    primary, *replicas = members
+    take(steps.SCHEDULE_SWITCHOVER, replicas[0])
+    take(steps.isolate_from_primary, *replicas)
+    wait_for_voters(primary)
+    insert(1)
+    bed.on(primary, "systemctl stop patroni")
+    take(steps.RECONNECT, *replicas)
+    bed.on(primary, "systemctl start patroni")
+    bed.wait_until("its promotion", lambda: is_primary(primary), deadlines.FAILOVER)
+    assert orders(primary) == [1]
+
+
+@pytest.mark.long
 def test_a_fence_survives_a_flush_and_a_reboot(members) -> None:
     primary, candidate, fenced = members
     bed.on(fenced, f"kill -STOP {steps.PATRONI}")  # so it does not follow the new primary

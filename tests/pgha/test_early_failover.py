@@ -9,7 +9,7 @@ import pytest
 
 from pgha.early_failover import cancels, gate, probes, status, votes
 from pgha.early_failover.gate import PASSED, PRIMARY, REFUSAL, REPORTS, Member, Position, Step
-from pgha.early_failover.keys import CONFIG, LOCK, SYNC, VOTES, Key, Keys
+from pgha.early_failover.keys import CONFIG, LOCK, SWITCHOVER, SYNC, VOTES, Key, Keys
 from pgha.early_failover.votes import Voter
 
 NODE1, NODE2, NODE3 = (f"10.0.0.1{number}" for number in (1, 2, 3))
@@ -45,6 +45,7 @@ def reported(state, **positions):
 # --- votes ------------------------------------------------------------------------------------
 
 LOST = Voter("node2", replicas=2, lock_age=20, unreachable=3)
+SCHEDULED = {SWITCHOVER: '{"leader": "node1", "member": "node2"}'}
 
 
 def voted(*names, **options):
@@ -62,6 +63,10 @@ def voted(*names, **options):
         (voted("node2", "node3"), LOST, "RELEASE"),
         (after(voted("node2", "node3"), {LOCK: "node1"}), LOST, "VOTE"),
         (voted("node2", "node3"), replace(LOST, unreachable=0), "WITHDRAW"),
+        (after(keys(""), SCHEDULED), replace(LOST, lock_age=9), "WAIT"),
+        (after(keys(""), SCHEDULED), replace(LOST, lock_age=10), "CANCEL_SWITCHOVER"),
+        (after(keys(), SCHEDULED), replace(LOST, unreachable=0), "WAIT"),
+        (after(keys(""), {SWITCHOVER: '{"member": "node2"}'}), LOST, "WAIT"),
         # Version 0.2.0 has voted here, or on the other replica.
         (after(keys(), {f"{VOTES}node2": "4"}), replace(LOST, unreachable=0), "WITHDRAW"),
         (after(voted("node2"), {f"{VOTES}node3": "4"}), LOST, "WAIT"),
