@@ -85,12 +85,10 @@ test-alerts: export PGHA_TESTBED = pgha-test
 test-alerts: .venv/ready  ## inject the fault of each alert, and see it arrive (an hour and a half)
 	$(call on_containers,-m e2e $(ALERT_TESTS))
 
-test-lifecycle: export PGHA_NODES = 5
 test-lifecycle: export PGHA_TESTBED = pgha-test
 test-lifecycle: .venv/ready  ## grow a cluster from one host to five, shrink it and destroy it (40 minutes)
 	$(call on_containers,--exitfirst $(LIFECYCLE_TESTS))
 
-test-sites: export PGHA_NODES = 6
 test-sites: export PGHA_TESTBED = pgha-test
 test-sites: .venv/ready  ## add a second site, change between both, and lose one (an hour)
 	$(call on_containers,--exitfirst -rP $(SITE_TESTS))

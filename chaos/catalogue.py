@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from random import Random
 from typing import Literal
 
@@ -65,7 +65,7 @@ class Fault:
     + changes_primary: the fault lasts until there is another primary
     + is_slow: takes minutes, so random schedules leave it out
     + members: how many database hosts the cluster needs
-    + count: how many faults it consists of, if a random search has combined them
+    + count: how many faults it consists of
     + clients: those that run in addition to the usual ones; see `load.LoadPlan`
     + drill: allowed on a real cluster: it needs a shell on the hosts only, and no manual repair
     """
@@ -306,7 +306,7 @@ SINGLE: dict[str, Fault] = {
 # Two things at once. Each of these loses acknowledged commits with Patroni alone.
 CANCELING = ("cancels", "cancels pooled", "cancels directly")
 DOUBLE: dict[str, Fault] = {
-    fault.name: fault
+    fault.name: replace(fault, count=2)
     for fault in (
         Fault(
             "candidate-behind",

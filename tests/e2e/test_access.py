@@ -1,7 +1,6 @@
 """Each role logs in only where and how the access rules allow it."""
 
 import json
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -62,16 +61,13 @@ slapd -f /tmp/slapd.conf -h ldap:///
 
 
 @pytest.fixture(scope="module")
-def ruled(deployed: bed.Run) -> Iterator[None]:
+def ruled(deployed: None) -> None:
     """The cluster with the rules above, and a directory server outside of it."""
     bed.on("outsider", "bash -s", stdin=DIRECTORY, timeout=deadlines.INSTALL)
     rules = {"postgresql_access_rules": RULES, "postgresql_ldap": LDAP}
     deploy(SETTINGS)
     assert logs_in(bed.POOLED, user="direct", password=bed.secrets()["direct"])
     deploy(SETTINGS | rules)
-    yield
-    absent = {name: {} if name == "app" else {"state": "absent"} for name in ROLES}
-    bed.deploy("--data", f"postgresql_roles={json.dumps(absent)}")
 
 
 def deploy(settings: dict[str, Any]) -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.moving import APT, Client, kill_after, pgha, writing
 from tests.testbed.hosts import known_hosts, ssh_key, subnet
@@ -71,8 +71,7 @@ STARTS = "journalctl -o cat -u patroni | grep -c 'LOG:  starting PostgreSQL'"
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Bare hosts, and the home directory of a user whose SSH configuration has their key."""
-    bed.testbed("down")
-    bed.up()
+    states.enter_bare()
     config = tmp_path / ".ssh" / "config"
     config.parent.mkdir()
     config.write_text(

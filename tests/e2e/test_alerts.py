@@ -20,12 +20,12 @@ import yaml
 
 from chaos.catalogue import FAULTS
 from operations.monitoring.server import RULES
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.prometheus import HOST, firing, query
 from tests.e2e.support.settings import PATRONICTL
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("monitored", "cluster")]
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
 QUIET_MINUTES = 30
 PGBACKREST = "cd / && runuser -u postgres -- pgbackrest --stanza=pgha"
 BACKGROUND = "systemd-run --quiet --collect --unit"  # followed by the unit's name and its command
@@ -33,6 +33,11 @@ WAL_300_MIB = (
     "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 1048576))"
     " FROM generate_series(1, 300)"
 )
+
+
+@pytest.fixture(scope="module")
+def state() -> states.State:
+    return states.MONITORED
 
 
 @contextmanager

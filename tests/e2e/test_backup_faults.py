@@ -29,12 +29,10 @@ CHECKS = ("archiving", "archive_backlog", "wal_gaps", "backup", "backup_verify")
 
 
 @pytest.fixture(scope="module")
-def big_table(deployed: bed.Run) -> Iterator[None]:
+def big_table(deployed: None) -> None:
     """A table of about 400 MB, so that a backup takes some time."""
     create = f"DROP TABLE IF EXISTS big; {BIG}(1, 4000000) AS g"
     bed.sql(bed.primary(), create, timeout=deadlines.INSTALL)
-    yield
-    bed.sql(bed.primary(), "DROP TABLE big")
 
 
 @pytest.fixture

@@ -1,7 +1,6 @@
 """pgBackRest over TLS instead of SSH, switched with one setting while WAL is archived."""
 
 import json
-from collections.abc import Iterator
 from functools import partial
 
 import pytest
@@ -17,17 +16,11 @@ NODE1 = bed.HOSTS["node1"].address
 
 
 @pytest.fixture(scope="module")
-def over_tls(deployed: bed.Run) -> Iterator[None]:
-    """The cluster with pgBackRest over TLS; over SSH again at the end."""
+def over_tls(deployed: None) -> None:
+    """The cluster with pgBackRest over TLS."""
     first, again = bed.deploy(*TLS), bed.deploy(*TLS)
     assert "Configure WAL archiving" in first.changes
     assert again.changes == []
-    yield
-    assert "Exchange SSH keys" in bed.deploy().changes
-    assert bed.deploy().changes == []
-    for host in (*bed.NODES, "pgbackrest"):
-        assert bed.on(host, "ss -Hltn sport = :8432") == "", host
-    archive_wal()
 
 
 def test_archiving_and_backups_work_over_tls(cluster: None, over_tls: None) -> None:
@@ -104,3 +97,11 @@ def test_database_hosts_cannot_reach_each_others_pgbackrest(cluster: None, over_
     assert bed.on("pgbackrest", probe) == "open"
     assert bed.on("node2", probe) == "closed"
     assert bed.on("outsider", probe) == "closed"
+
+
+def test_the_cluster_returns_to_ssh(over_tls: None) -> None:
+    assert "Exchange SSH keys" in bed.deploy().changes
+    assert bed.deploy().changes == []
+    for host in (*bed.NODES, "pgbackrest"):
+        assert bed.on(host, "ss -Hltn sport = :8432") == "", host
+    archive_wal()

@@ -90,7 +90,7 @@ def repository_files() -> dict[str, str]:
 
 
 @pytest.fixture(scope="module")
-def clone(deployed: bed.Run) -> Iterator[None]:
+def clone(deployed: None) -> Iterator[None]:
     """Another cluster, deployed, in a network that the repository host has joined."""
     testbed = [sys.executable, "-m", "tests.testbed"]
     environment = {**os.environ, **ENVIRONMENT}
@@ -101,19 +101,16 @@ def clone(deployed: bed.Run) -> Iterator[None]:
             cwd=bed.ROOT, env=environment, check=True, timeout=deadlines.TESTBED_UP,
         )  # fmt: skip
 
-    is_kept = os.environ.get("PGHA_KEEP") == "1"
-    if not is_kept:
-        run("down")
+    run("down")
     run("up", "--hardened")
     bed.docker("network", "connect", "--ip", REPOSITORY, CLONE, bed.container("pgbackrest"))
     try:
         done = pyinfra("deploy.py", "-y", *clone_source())
         assert done.code == 0, done.stderr[-4000:]
         yield
-    finally:
+    finally:  # the next module replaces only the first testbed
         bed.docker("network", "disconnect", CLONE, bed.container("pgbackrest"))
-        if not is_kept:
-            run("down")
+        run("down")
 
 
 def test_only_hosts_in_clone_readers_can_read_the_repository(cluster: None, clone: None) -> None:

@@ -1,23 +1,20 @@
 """Roles, databases and privileges come from the settings."""
 
-from collections.abc import Iterator
-
 import psycopg
 import pytest
 import yaml
 
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.databases import DATABASES, ROLES, drop_all, page, query
+from tests.e2e.support.databases import DATABASES, ROLES, page, query
 from tests.testbed.hosts import secrets_file
 
 pytestmark = pytest.mark.long
 
 
 @pytest.fixture(scope="module")
-def described(deployed: bed.Run) -> Iterator[bed.Run]:
-    """The cluster with the roles and databases above; they are dropped at the end."""
-    yield bed.deploy(*page(ROLES, DATABASES))
-    drop_all()
+def described(deployed: None) -> bed.Run:
+    """The cluster with the roles and databases above."""
+    return bed.deploy(*page(ROLES, DATABASES))
 
 
 def test_twenty_roles_and_ten_databases_come_from_one_page(described: bed.Run) -> None:
@@ -126,3 +123,16 @@ def test_a_secrets_command_has_to_know_every_password(
     assert run.code == 1
     assert "has no password for the roles new, other" in run.stderr
     assert "new" not in yaml.safe_load(secrets_file(bed.NAME).read_text())["roles"]
+
+
+def test_roles_and_databases_are_dropped(described: bed.Run) -> None:
+    absent = {"state": "absent"}
+    names = [name for name in DATABASES if name != "app"]
+    bed.deploy(
+        *page(
+            {name: {} if name == "app" else absent for name in ROLES},
+            {name: {} if name == "app" else absent for name in DATABASES},
+        ),
+        "--data", f"drop={','.join(names)}",
+    )  # fmt: skip
+    assert bed.sql(bed.primary(), "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'team%'") == "0"

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 
 pytestmark = pytest.mark.el
@@ -16,9 +17,8 @@ KILLED_AT = (
 
 
 @pytest.mark.long
-def test_a_deploy_completes_what_killed_deploys_have_begun(fresh: None) -> None:
-    bed.testbed("down")
-    bed.up()
+def test_a_deploy_completes_what_killed_deploys_have_begun() -> None:
+    states.enter_bare()
     for operation in KILLED_AT:
         bed.kill_at(operation, bed.command("deploy.py", "-y"))
     bed.deploy()

@@ -1,7 +1,5 @@
 """Common drivers work on each port, and again after a switchover."""
 
-from collections.abc import Iterator
-
 import pytest
 
 from tests.e2e.support import deadlines
@@ -12,7 +10,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.fixture(scope="module")
-def outputs(deployed: bed.Run) -> Iterator[dict[tuple[str, str], str]]:
+def outputs(deployed: None) -> dict[tuple[str, str], str]:
     """What each application printed, before and after a switchover."""
     install(bed.on("haproxy", "cat /etc/pgha/ca.crt"))
     with bed.connect(bed.RW) as connection:
@@ -23,9 +21,7 @@ def outputs(deployed: bed.Run) -> Iterator[dict[tuple[str, str], str]]:
     for key, process in running.items():
         printed[key] += process.communicate("\n", deadlines.COMMAND)[0]
     assert switchover.code == 0, switchover.stderr[-4000:]
-    yield printed
-    with bed.connect(bed.RW) as connection:
-        connection.execute("DROP TABLE visits")
+    return printed
 
 
 @pytest.mark.parametrize("port", PORTS)

@@ -1,13 +1,12 @@
 """Extensions come with their packages and libraries, on every host that needs them."""
 
 import json
-from collections.abc import Iterator
 
 import pytest
 
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.databases import DATABASES, ROLES, drop_all, page
+from tests.e2e.support.databases import DATABASES, ROLES, page
 from tests.e2e.support.restores import fail_over
 from tests.e2e.support.settings import parameters
 from tests.testbed.system import system_of
@@ -47,11 +46,9 @@ def query(sql: str) -> str:
 
 
 @pytest.fixture(scope="module")
-def extended(deployed: bed.Run) -> Iterator[bed.Run]:
-    """The cluster with everything above; it is dropped at the end."""
-    yield bed.deploy(*settings())
-    query("; ".join(f"DROP EXTENSION {name}" for name in extensions()))
-    drop_all()
+def extended(deployed: None) -> bed.Run:
+    """The cluster with everything above."""
+    return bed.deploy(*settings())
 
 
 def test_extensions_work_after_one_deploy(extended: bed.Run, cluster: None) -> None:

@@ -11,7 +11,7 @@ file, the result of each fault is added to it in the format of tests/bench/resul
 import json
 import os
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import asdict
 from pathlib import Path
 from random import Random
@@ -23,7 +23,6 @@ from chaos import archive, baseline, catalogue
 from chaos.catalogue import Fault
 from chaos.trial import INVARIANTS, Trial
 from tests.bench.failover_page import Record
-from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.testbed import control
 from tests.testbed.hosts import STATE
@@ -68,12 +67,9 @@ def log(request: pytest.FixtureRequest) -> Callable[[str], None]:
 
 
 @pytest.fixture(scope="module")
-def probe_access(deployed: bed.Run) -> Iterator[None]:
+def probe_access(deployed: None) -> None:
     """A cluster whose members accept connections from this machine, bypassing HAProxy."""
     bed.deploy(*control.probe_access(bed.NAME), "--data", "phases=firewall,patroni")
-    yield
-    bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
-    bed.deploy("--data", "phases=firewall,patroni")
 
 
 @pytest.fixture(scope="module")

@@ -7,7 +7,6 @@ import json
 import os
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 from urllib.parse import quote
 
 import psycopg
@@ -57,7 +56,6 @@ UNION ALL SELECT nspname FROM pg_namespace WHERE nspname ~ 'pgha'
 UNION ALL SELECT tgname FROM pg_trigger WHERE tgname ~ 'pgha'
 UNION ALL SELECT rolname FROM pg_roles WHERE rolname ~ 'pgha'
 """
-ABSENT = {"state": "absent"}
 
 
 def at_source(sql: str, database: str = "shop") -> str:
@@ -101,7 +99,7 @@ def can_write(address: str) -> bool:
 
 
 @pytest.fixture(scope="module")
-def source(deployed: bed.Run) -> Iterator[None]:
+def source(deployed: None) -> Iterator[None]:
     """The source on the host outside the cluster."""
     bed.on("outsider", "bash -e", stdin=START, timeout=deadlines.INSTALL)
     password = PASSWORD.replace("\\", "\\\\").replace("'", "''")
@@ -113,11 +111,6 @@ def source(deployed: bed.Run) -> Iterator[None]:
         patch.setenv("PGHA_CLUSTER", bed.command()[3])
         patch.setenv("PGPASSWORD", PASSWORD)
         yield
-    bed.on("outsider", "systemctl stop 'postgresql@*'")
-    roles: dict[str, Any] = {"app": {}, "shop": ABSENT, "admin": ABSENT, "readers": ABSENT}
-    bed.deploy(*page(roles, {"app": {}, "shop": ABSENT}), "--data", "drop=shop")
-    bed.sql(bed.primary(), 'DROP ROLE IF EXISTS "Jane ""O\'Neil"" \\ :x"')
-    bed.deploy()
 
 
 def test_what_cannot_be_copied_is_listed_before_anything_starts() -> None:

@@ -2,20 +2,19 @@
 
 import os
 import re
-import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import ACCIDENT, EXAMPLES, printed, run
-from tests.testbed.hosts import SUBNETS, hosts, known_hosts, ssh_key
+from tests.testbed.hosts import SUBNETS, known_hosts, ssh_key
 from tests.testbed.system import system_of
 
-OTHER = "pgha-copy"
-NETWORK = f"{SUBNETS[OTHER]}."
+NETWORK = f"{SUBNETS[bed.NAME]}."
 
 
 @pytest.fixture(scope="module")
@@ -34,24 +33,15 @@ def install(source: str, folder: Path) -> None:
 
 
 @pytest.fixture(scope="module")
-def other_hosts() -> Iterator[None]:
-    """Bare hosts for another cluster. Each has a second address: .111 beside .11, for example."""
-    testbed = [sys.executable, "-m", "tests.testbed"]
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("PGHA_TESTBED", OTHER)
-        for command in ("down", "up"):
-            subprocess.run([*testbed, command], cwd=bed.ROOT, check=True, capture_output=True)
-        for host in hosts(OTHER):
-            public = host.address.replace(NETWORK, f"{NETWORK}1")
-            bed.docker(
-                "exec", host.container, "ip", "address", "add", f"{public}/24", "dev", "eth0"
-            )
-        yield
-        subprocess.run([*testbed, "down"], cwd=bed.ROOT, check=True, capture_output=True)
+def bare_hosts() -> None:
+    """Bare hosts. Each has a second address: .111 beside .11, for example."""
+    states.enter_bare(is_hardened=False)
+    for name, host in bed.HOSTS.items():
+        bed.on(name, f"ip address add {host.address.replace(NETWORK, f'{NETWORK}1')}/24 dev eth0")
 
 
 @pytest.fixture(scope="module")
-def shop(other_hosts: None, wheel: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def shop(bare_hosts: None, wheel: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """The folder of a deployed cluster, whose hosts have public and private addresses."""
     home = tmp_path_factory.mktemp("home")
     with pytest.MonkeyPatch.context() as patch:
@@ -69,15 +59,15 @@ def shop(other_hosts: None, wheel: str, tmp_path_factory: pytest.TempPathFactory
 def _adapt(folder: Path) -> None:
     """Replace what a user replaces: the addresses, the login, and the source of packages."""
     keys = folder / "known_hosts"
-    keys.write_text(known_hosts(OTHER).read_text().replace(NETWORK, f"{NETWORK}1"))
-    login = {"ssh_key": ssh_key(OTHER), "ssh_known_hosts_file": keys}
+    keys.write_text(known_hosts(bed.NAME).read_text().replace(NETWORK, f"{NETWORK}1"))
+    login = {"ssh_key": ssh_key(bed.NAME), "ssh_known_hosts_file": keys}
     options = "".join(f', "{name}": "{value}"' for name, value in login.items())
     inventory, settings = folder / "inventory.py", folder / "group_data" / "all.py"
     addresses = '"ssh_hostname": "{0}1{1}", "address": "{0}{1}"'.format(NETWORK, r"\1")
     text = re.sub(r'"ssh_hostname": "10.0.0.(\d+)"', addresses, inventory.read_text())
     inventory.write_text(text.replace('"deploy"', f'"deploy"{options}'))
     text = settings.read_text().replace("10.0.0.0/8", f"{NETWORK}0/24")
-    system = system_of(OTHER)
+    system = system_of(bed.NAME)
     settings.write_text(
         f"{text}\npostgresql_version = {system.postgresql_version}\n"
         f"packages_source = '{system.packages_source}'\n"

@@ -1,6 +1,6 @@
 """The life of a cluster: it starts on one host, grows to five, shrinks, and is destroyed.
 
-Each test continues with the cluster that the one before has left. They need PGHA_NODES=5.
+Each test continues with the cluster that the one before has left.
 """
 
 import re
@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
 from tests.e2e.support.folder import Folder, writing
@@ -36,9 +36,7 @@ def survey(host: str) -> set[str]:
 @pytest.fixture(scope="module")
 def bare() -> dict[str, set[str]]:
     """What each host has before the first deploy."""
-    assert len(bed.NODES) == 5, "run `make test-lifecycle`"
-    bed.testbed("down")
-    bed.testbed("up", "--hardened")
+    states.enter_bare(PGHA_NODES="5")
     return {host: survey(host) for host in bed.HOSTS}
 
 

@@ -6,7 +6,6 @@ its host is lost.
 
 import json
 import os
-from collections.abc import Iterator
 from contextlib import ExitStack
 
 import pytest
@@ -37,17 +36,12 @@ def settings(slot: dict[str, str]) -> list[str]:
 
 
 @pytest.fixture(scope="module")
-def slot(deployed: bed.Run) -> Iterator[None]:
+def slot(deployed: None) -> None:
     """A slot from the settings, and an empty PostgreSQL for the subscriber."""
     # PostgreSQL 17 needs the publication for the first change that the slot contains.
     bed.sql(bed.primary(), "\\connect app\nCREATE PUBLICATION cdc")
     bed.deploy(*settings({}))
     on_subscriber(START)
-    yield
-    on_subscriber("cd /tmp; pg_ctl -D subscriber -m immediate stop; rm -r subscriber")
-    bed.deploy(*settings({"state": "absent"}))
-    bed.sql(bed.primary(), "\\connect app\nDROP PUBLICATION cdc")
-    bed.deploy()
 
 
 def subscribe() -> None:
@@ -142,3 +136,9 @@ def test_a_slot_that_retains_wal_is_reported(slot: None, cluster: None) -> None:
     )  # fmt: skip
     results = {check["name"]: check for check in json.loads(run.stdout)["checks"]}
     assert "MiB of WAL, and is lost at 64 MiB" in results["slots"]["evidence"]
+
+
+def test_the_slot_is_dropped(cluster: None, slot: None) -> None:
+    on_subscriber("cd /tmp; pg_ctl -D subscriber -m immediate stop")
+    bed.deploy(*settings({"state": "absent"}))
+    assert "cdc" not in bed.sql(bed.primary(), "SELECT slot_name FROM pg_replication_slots").split()

@@ -37,7 +37,7 @@ def deploy_with(folder: Path, inventory: str, *arguments: str) -> bed.Run:
 
 
 def test_a_user_postgres_with_an_ordinary_uid_keeps_its_shared_memory(cluster: None) -> None:
-    """The fixture `fresh` has created this user."""
+    """The state `deployed` has this user."""
     assert bed.on("node3", "id -u postgres") == "1500"
     bed.on("node3", "runuser -l postgres -c true")
     bed.wait_until(

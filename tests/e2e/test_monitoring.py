@@ -14,7 +14,7 @@ import yaml
 from operations.monitoring import server
 from pgha.dashboards import DASHBOARDS
 from pgha.metrics import PORTS, PROMETHEUS_PORT
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
 from tests.e2e.support.prometheus import HOST, PROMETHEUS, firing, query
@@ -27,13 +27,18 @@ pytestmark = pytest.mark.long
 TARGETS = 4 * len(bed.NODES) + 3 * 2 + 1
 
 
-def test_every_service_exports_its_metrics(monitored: None, cluster: None) -> None:
+@pytest.fixture(scope="module")
+def state() -> states.State:
+    return states.MONITORED
+
+
+def test_every_service_exports_its_metrics(cluster: None) -> None:
     bed.wait_until("all metrics", lambda: len(query("up == 1")) == TARGETS, deadlines.SERVICE_BACK)
     assert query("up == 0") == []
     assert bed.deploy().changes == []
 
 
-def test_every_metric_of_the_alerts_exists(monitored: None, cluster: None) -> None:
+def test_every_metric_of_the_alerts_exists(cluster: None) -> None:
     bed.on(HOST, "systemctl start pgha-check@archive")  # writes the time of the last backup
     rules = server.alerts(cluster_with())
     prefixes = "up|node|patroni|pg|pgbouncer|haproxy|etcd|pgha"
@@ -47,7 +52,7 @@ def test_every_metric_of_the_alerts_exists(monitored: None, cluster: None) -> No
     bed.wait_until("the metrics of all alerts", lambda: not missing(), deadlines.SERVICE_BACK)
 
 
-def test_every_panel_of_the_dashboards_has_data(monitored: None, cluster: None) -> None:
+def test_every_panel_of_the_dashboards_has_data(cluster: None) -> None:
     queries = {panel.query for _, panels in DASHBOARDS.values() for panel in panels}
 
     def empty() -> list[str]:
@@ -57,7 +62,7 @@ def test_every_panel_of_the_dashboards_has_data(monitored: None, cluster: None) 
     bed.wait_until("data for all panels", lambda: not empty(), deadlines.REJOIN)
 
 
-def test_the_live_page_is_open_to_its_networks_only(monitored: None, cluster: None) -> None:
+def test_the_live_page_is_open_to_its_networks_only(cluster: None) -> None:
     url = f"http://{bed.HOSTS[HOST].address}:{PROMETHEUS_PORT}/consoles/cluster.html"
     with urllib.request.urlopen(url, timeout=deadlines.COMMAND) as answer:
         page = answer.read().decode()
@@ -66,7 +71,7 @@ def test_the_live_page_is_open_to_its_networks_only(monitored: None, cluster: No
     assert bed.on("outsider", reach).splitlines()[-1] != "0"
 
 
-def test_the_link_of_an_alert_leads_to_its_entry(monitored: None, cluster: None) -> None:
+def test_the_link_of_an_alert_leads_to_its_entry(cluster: None) -> None:
     rules = yaml.safe_load(bed.on(HOST, "cat /etc/prometheus/pgha-alerts.yml"))
     link = rules["groups"][0]["rules"][0]["annotations"]["runbook_url"]
     url = f"http://{link.removeprefix('http://')}"
@@ -75,12 +80,12 @@ def test_the_link_of_an_alert_leads_to_its_entry(monitored: None, cluster: None)
 
 
 @pytest.mark.parametrize("receiver", ["email", "slack", "pagerduty"])
-def test_alertmanager_accepts_the_documented_files(monitored: None, receiver: str) -> None:
+def test_alertmanager_accepts_the_documented_files(deployed: None, receiver: str) -> None:
     example = printed("monitoring", f"{receiver}_configs")
     assert "SUCCESS" in bed.on(HOST, "amtool check-config", stdin=example)
 
 
-def test_metrics_need_a_certificate_and_a_network(monitored: None, cluster: None) -> None:
+def test_metrics_need_a_certificate_and_a_network(cluster: None) -> None:
     address = bed.HOSTS["node1"].address
     url = f"https://{address}:{PORTS['node']}/metrics"
     refused = bed.on("node1", f"{bed.CURL} {url} 2>&1", check=False)
@@ -88,7 +93,7 @@ def test_metrics_need_a_certificate_and_a_network(monitored: None, cluster: None
     assert bed.on("outsider", f"timeout 5 bash -c '</dev/tcp/{address}/9100' 2>&1; echo $?") != "0"
 
 
-def test_another_prometheus_can_read_the_metrics(monitored: None, cluster: None) -> None:
+def test_another_prometheus_can_read_the_metrics(cluster: None) -> None:
     networks = ("--data", f'monitoring_networks=["{gateway(bed.NAME)}"]')
     bed.deploy(*networks)
     folder = bed.ROOT / "prometheus"
@@ -107,10 +112,20 @@ def test_another_prometheus_can_read_the_metrics(monitored: None, cluster: None)
         shutil.rmtree(folder, ignore_errors=True)
 
 
-def test_the_alert_for_a_lost_host_arrives(monitored: None, cluster: None) -> None:
+def test_the_alert_for_a_lost_host_arrives(cluster: None) -> None:
     bed.docker("stop", bed.container("haproxy2"))
     try:
         bed.wait_until("an alert", lambda: "HostDown haproxy2" in firing(), deadlines.REJOIN)
     finally:
         bed.docker("start", bed.container("haproxy2"))
     bed.wait_until("its end", lambda: "HostDown haproxy2" not in firing(), deadlines.REJOIN)
+
+
+def test_the_exporters_stop_with_the_monitoring(
+    cluster: None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PGHA_MONITORING", "0")
+    bed.deploy()
+    assert (
+        bed.on("node1", "systemctl is-active prometheus-node-exporter", check=False) == "inactive"
+    )

@@ -17,6 +17,7 @@ import pytest
 
 from chaos import search
 from chaos.target import Target, TargetError
+from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control
 from tests.testbed.hosts import STATE
@@ -39,23 +40,22 @@ def rolling_deploy(target: Target, _: Sequence[str]) -> None:
 
 
 @pytest.fixture(scope="module")
-def state(deployed: bed.Run) -> dict[str, bool]:
-    bed.deploy(*PROBE_ACCESS, "--data", "phases=firewall,patroni")
-    return {"is_broken": False}
+def hosts() -> dict[str, bool]:
+    """Whether the cluster can be used: a round that fails may leave it in any state."""
+    return {"are_healthy": False}
 
 
 @pytest.mark.parametrize("number", NUMBERS)
-def test_round(state: dict[str, bool], number: int) -> None:
-    if state["is_broken"]:
-        bed.testbed("down")
-        bed.up()
-        bed.deploy(*PROBE_ACCESS)
+def test_round(hosts: dict[str, bool], number: int) -> None:
+    if not hosts["are_healthy"]:
+        states.enter(states.DEPLOYED)
+        bed.deploy(*PROBE_ACCESS, "--data", "phases=firewall,patroni")
     round_, steps = search.draw(SEED, number, rolling_deploy), list[str]()
     fault, folder = search.as_fault(round_, steps.append), STATE / "random" / f"{SEED}-{number}"
-    state["is_broken"] = True
+    hosts["are_healthy"] = False
     try:
         trial = control.run_trial(bed.NAME, fault, Random(), control.load_plan(bed.NAME), folder)
-        state["is_broken"], passed, result = False, trial.passed, str(trial)
+        hosts["are_healthy"], passed, result = True, trial.passed, str(trial)
     except TargetError as error:
         passed, result = False, str(error)
     print(result)

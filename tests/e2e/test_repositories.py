@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -50,7 +49,7 @@ def test_a_new_repository_that_does_not_answer_is_refused(cluster: None) -> None
 
 
 @pytest.fixture(scope="module")
-def bucket(deployed: bed.Run) -> dict[str, Any]:
+def bucket(deployed: None) -> dict[str, Any]:
     """An object store on the SFTP server. All hosts trust its certificate."""
     script = (bed.ROOT / "tests" / "testbed" / "object_store.sh").read_text()
     install = f"bash -s {bed.OUTSIDER.address} {USER} {SECRET}"
@@ -64,8 +63,8 @@ def bucket(deployed: bed.Run) -> dict[str, Any]:
 
 @pytest.fixture(scope="module")
 def options(
-    deployed: bed.Run, bucket: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[list[str]]:
+    deployed: None, bucket: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
+) -> list[str]:
     """Three additional repositories, as options of a run."""
     key = tmp_path_factory.mktemp("sftp") / "key"
     subprocess.run(
@@ -93,11 +92,7 @@ def options(
         "bucket": {"key": f"test:{USER}", "key_secret": SECRET, "passphrase": "another of its own"},
     }
     file.write_text(yaml.safe_dump(yaml.safe_load(before) | {"repositories": keys}))
-    yield ["--data", f"pgbackrest_repositories={json.dumps(repositories)}"]
-    file.write_text(before)
-    bed.deploy()
-    on_sftp_host("userdel -r keeper")
-    bed.on("pgbackrest", f"rm -rf {SECOND}")
+    return ["--data", f"pgbackrest_repositories={json.dumps(repositories)}"]
 
 
 @pytest.fixture

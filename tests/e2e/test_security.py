@@ -46,7 +46,7 @@ def patroni_credentials() -> tuple[str, str]:
 
 
 @pytest.mark.parametrize("port", [2379, 2380])
-def test_etcd_requires_a_client_certificate(deployed: bed.Run, port: int) -> None:
+def test_etcd_requires_a_client_certificate(deployed: None, port: int) -> None:
     path = f"{NODE1}:{port}/{'version' if port == 2379 else 'members'}"
     curl = f"{bed.CURL} --http1.1 --tls-max 1.2"
     accepted = bed.on("node2", f"{curl} {certificate_options(ETCD)} https://{path}")
@@ -69,13 +69,13 @@ def test_etcd_requires_a_client_certificate(deployed: bed.Run, port: int) -> Non
         "auth disable",
     ],
 )
-def test_etcd_rejects_a_certificate_without_a_user(deployed: bed.Run, command: str) -> None:
+def test_etcd_rejects_a_certificate_without_a_user(deployed: None, command: str) -> None:
     if command == "endpoint status" and not bed.supports("node1", Feature.COMPLETE_AUTHENTICATION):
         pytest.skip("old versions of etcd tell every certificate their status")
     assert re.search("permission denied|user name is empty", etcdctl(command))
 
 
-def test_the_http_gateway_of_etcd_rejects_a_certificate_without_a_user(deployed: bed.Run) -> None:
+def test_the_http_gateway_of_etcd_rejects_a_certificate_without_a_user(deployed: None) -> None:
     body = '{"key": "L3NlcnZpY2UveA==", "value": "MQ=="}'
     url = f"https://{NODE1}:2379/v3/kv/put"
     answer = bed.on("node2", f"{bed.CURL} {certificate_options(POSTGRES)} -d '{body}' {url}")
@@ -83,19 +83,19 @@ def test_the_http_gateway_of_etcd_rejects_a_certificate_without_a_user(deployed:
 
 
 @pytest.mark.parametrize("command", ["put /x 1", "get / --prefix", "user list", "auth disable"])
-def test_patronis_etcd_user_can_access_only_patronis_keys(deployed: bed.Run, command: str) -> None:
+def test_patronis_etcd_user_can_access_only_patronis_keys(deployed: None, command: str) -> None:
     user, password = patroni_credentials()
     assert etcdctl("get --print-value-only /service/pgha/leader", user, password) in bed.NODES
     assert "permission denied" in etcdctl(command, user, password)
 
 
-def test_etcd_rejects_a_wrong_password(deployed: bed.Run) -> None:
+def test_etcd_rejects_a_wrong_password(deployed: None) -> None:
     user, _ = patroni_credentials()
     assert "authentication failed" in etcdctl("get /service/pgha/leader", user, "wrong")
 
 
 def test_the_health_checks_name_the_known_ways_around_etcds_authentication(
-    deployed: bed.Run,
+    deployed: None,
 ) -> None:
     document = json.loads(bed.pyinfra("verify.py", "-y", "--data", "verify_format=json").stdout)
     evidence = {check["name"]: check["evidence"] for check in document["checks"]}["versions"]
@@ -130,7 +130,7 @@ def rest(source: str, request: str, options: str, password: str) -> str:
     ids=["not_a_member", "no_certificate", "no_password", "wrong_password"],
 )
 def test_patroni_rejects_changes(
-    deployed: bed.Run, source: str, has_certificate: bool, has_password: bool | None, message: str
+    deployed: None, source: str, has_certificate: bool, has_password: bool | None, message: str
 ) -> None:
     options = certificate_options(POSTGRES) if has_certificate else ""
     password = {True: bed.secrets()["rest_api"], False: "wrong", None: ""}[has_password]
@@ -140,7 +140,7 @@ def test_patroni_rejects_changes(
         assert re.search("40[13]", answer), f"{request}: {answer}"
 
 
-def test_patroni_accepts_a_member_with_certificate_and_password(deployed: bed.Run) -> None:
+def test_patroni_accepts_a_member_with_certificate_and_password(deployed: None) -> None:
     # An empty patch passes authentication, and is then rejected because it is empty.
     answer = rest(
         "node2", "PATCH /config", certificate_options(POSTGRES), bed.secrets()["rest_api"]
@@ -148,7 +148,7 @@ def test_patroni_accepts_a_member_with_certificate_and_password(deployed: bed.Ru
     assert re.search(r"\b400\b", answer), answer
 
 
-def test_patroni_shows_no_secret_and_rejects_plain_http(deployed: bed.Run) -> None:
+def test_patroni_shows_no_secret_and_rejects_plain_http(deployed: None) -> None:
     url = f"{NODE1}:8008"
     output = bed.on("haproxy", f"{bed.CURL} 'https://{url}/{{patroni,config,cluster,metrics}}'")
     assert "loop_wait" in output
@@ -167,7 +167,7 @@ def connection_error(**options: object) -> str:
     return str(error.value)
 
 
-def test_postgresql_rejects_unencrypted_connections(deployed: bed.Run) -> None:
+def test_postgresql_rejects_unencrypted_connections(deployed: None) -> None:
     assert "no encryption" in connection_error(sslmode="disable")
     connect = (
         "read -r PGPASSWORD; export PGPASSWORD; psql -XAtc IDENTIFY_SYSTEM"
@@ -186,13 +186,13 @@ def test_postgresql_rejects_unencrypted_connections(deployed: bed.Run) -> None:
     [("postgres", "superuser"), ("replicator", "replication"), ("rewind_user", "rewind")],
 )
 def test_system_roles_cannot_connect_through_haproxy(
-    deployed: bed.Run, role: str, secret: str
+    deployed: None, role: str, secret: str
 ) -> None:
     error = connection_error(user=role, password=bed.secrets()[secret], dbname="postgres")
     assert "pg_hba.conf rejects connection" in error
 
 
-def test_the_superuser_cannot_connect_over_the_network(deployed: bed.Run) -> None:
+def test_the_superuser_cannot_connect_over_the_network(deployed: None) -> None:
     connect = (
         "read -r PGPASSWORD; export PGPASSWORD; psql -XAtc 'SELECT 1'"
         f" 'host={NODE1} user=postgres dbname=postgres sslmode=require' 2>&1"
@@ -202,7 +202,7 @@ def test_the_superuser_cannot_connect_over_the_network(deployed: bed.Run) -> Non
         assert re.search("no pg_hba.conf entry|pg_hba.conf rejects", output), f"{source}: {output}"
 
 
-def test_every_password_is_stored_as_a_scram_verifier(deployed: bed.Run) -> None:
+def test_every_password_is_stored_as_a_scram_verifier(deployed: None) -> None:
     query = "SELECT rolname, left(rolpassword, 14) FROM pg_authid WHERE rolcanlogin"
     roles = dict(row.split("|") for row in bed.sql(bed.primary(), query).splitlines())
     assert {"app", "postgres", "replicator", "rewind_user"} <= set(roles)
@@ -210,7 +210,7 @@ def test_every_password_is_stored_as_a_scram_verifier(deployed: bed.Run) -> None
     assert bed.sql(bed.primary(), "SHOW password_encryption") == "scram-sha-256"
 
 
-def test_pg_hba_authenticates_everyone_and_lists_single_hosts(deployed: bed.Run) -> None:
+def test_pg_hba_authenticates_everyone_and_lists_single_hosts(deployed: None) -> None:
     query = (
         "SELECT type, array_to_string(user_name, ','), netmask, auth_method, error"
         " FROM pg_hba_file_rules ORDER BY rule_number"
@@ -227,7 +227,7 @@ def test_pg_hba_authenticates_everyone_and_lists_single_hosts(deployed: bed.Run)
         assert methods == ["peer", "reject", "reject"]
 
 
-def test_roles_have_only_the_privileges_that_they_need(deployed: bed.Run) -> None:
+def test_roles_have_only_the_privileges_that_they_need(deployed: None) -> None:
     query = (
         "SELECT rolname, rolsuper OR rolcreaterole OR rolcreatedb OR rolbypassrls, rolreplication"
         " FROM pg_roles WHERE rolcanlogin AND rolname <> 'postgres' ORDER BY 1"
@@ -236,7 +236,7 @@ def test_roles_have_only_the_privileges_that_they_need(deployed: bed.Run) -> Non
     assert {"app|f|f", "pgbouncer|f|f", "replicator|f|t", "rewind_user|f|f"} <= set(rows)
 
 
-def test_replication_is_encrypted(deployed: bed.Run) -> None:
+def test_replication_is_encrypted(deployed: None) -> None:
     query = "SELECT usename, ssl FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)"
     assert bed.sql(bed.primary(), query).splitlines() == ["replicator|t"] * 2
 
@@ -245,7 +245,7 @@ def test_replication_is_encrypted(deployed: bed.Run) -> None:
 
 
 def test_hosts_outside_the_cluster_can_connect_only_to_client_ports_and_ssh(
-    deployed: bed.Run,
+    deployed: None,
 ) -> None:
     for name, host in bed.HOSTS.items():
         listening = bed.on(name, "ss -Hltn | awk '{print $4}' | grep -v '^127[.]'").splitlines()
@@ -260,7 +260,7 @@ def test_hosts_outside_the_cluster_can_connect_only_to_client_ports_and_ssh(
         assert open_ports == {"22"} | client_ports, name
 
 
-def test_only_root_can_use_haproxys_sockets(deployed: bed.Run) -> None:
+def test_only_root_can_use_haproxys_sockets(deployed: None) -> None:
     sockets = bed.on("haproxy", "find /run -path '*haproxy*' -type s -printf '%p %#m %u\\n'")
     assert "/run/haproxy-admin.sock 0600 root" in sockets.splitlines()
     assert bed.on("haproxy", "find /run -path '*haproxy*' -type s -perm -o+w") == ""
@@ -271,7 +271,7 @@ SERVICES = [("node1", "etcd", "etcd"), ("node1", "patroni", "postgres"),
 
 
 @pytest.mark.parametrize(("host", "unit", "user"), SERVICES)
-def test_services_do_not_run_as_root(deployed: bed.Run, host: str, unit: str, user: str) -> None:
+def test_services_do_not_run_as_root(deployed: None, host: str, unit: str, user: str) -> None:
     members = f"cat /sys/fs/cgroup$(systemctl show -p ControlGroup --value {unit})/cgroup.procs"
     users = bed.on(host, f"ps -o user:32= -p $({members} | paste -sd,)").split()
     # HAProxy's master runs as root, and the workers that handle connections do not.
@@ -285,7 +285,7 @@ def test_services_do_not_run_as_root(deployed: bed.Run, host: str, unit: str, us
     [(host, unit) for host, unit, _ in SERVICES]
     + [("pgbackrest", unit) for unit in ("pgbackrest-backup@full", "pgha-check@restore-test")],
 )
-def test_services_cannot_gain_privileges(deployed: bed.Run, host: str, unit: str) -> None:
+def test_services_cannot_gain_privileges(deployed: None, host: str, unit: str) -> None:
     shown = bed.on(host, f"systemctl show -p NoNewPrivileges -p ProtectSystem {unit}.service")
     assert shown.splitlines() == ["ProtectSystem=full", "NoNewPrivileges=yes"]
     if unit in [running for _, running, _ in SERVICES]:  # the others run only at times
@@ -294,7 +294,7 @@ def test_services_cannot_gain_privileges(deployed: bed.Run, host: str, unit: str
         assert "NoNewPrivs:\t1" in bed.on(host, f"cat /proc/{main}/status").splitlines()
 
 
-def test_apt_requires_signed_packages(deployed: bed.Run) -> None:
+def test_apt_requires_signed_packages(deployed: None) -> None:
     for host in bed.HOSTS:
         settings = bed.on(host, "apt-config dump").splitlines()
         assert 'Acquire::AllowInsecureRepositories "0";' in settings
@@ -307,5 +307,5 @@ def test_apt_requires_signed_packages(deployed: bed.Run) -> None:
 @pytest.mark.parametrize(
     ("host", "user"), [(host, user) for host, _, user in SERVICES] + [("pgbackrest", "postgres")]
 )
-def test_users_of_services_cannot_use_sudo(deployed: bed.Run, host: str, user: str) -> None:
+def test_users_of_services_cannot_use_sudo(deployed: None, host: str, user: str) -> None:
     assert "is not allowed to run sudo" in bed.on(host, f"sudo -l -U {user}")

@@ -8,7 +8,7 @@ TRAP = "/usr/local/sbin"  # root runs programs in it
 SERVICE_USERS = ("postgres", "etcd", "pgbouncer")
 
 
-def test_root_keeps_no_files_in_directories_of_service_users(deployed: bed.Run) -> None:
+def test_root_keeps_no_files_in_directories_of_service_users(deployed: None) -> None:
     for host in bed.HOSTS:
         users = bed.on(host, f"for u in {' '.join(SERVICE_USERS)}; do id -un $u; done", check=False)
         owned = " -o ".join(f"-user {user}" for user in users.split())

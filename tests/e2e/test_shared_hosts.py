@@ -1,7 +1,6 @@
 """HAProxy, PostgreSQL and etcd on each of three hosts, with a fourth host for the backups."""
 
 import json
-import os
 from collections.abc import Iterator
 
 import psycopg
@@ -9,32 +8,24 @@ import pytest
 import yaml
 
 from chaos.target import Target
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control
 from tests.testbed.hosts import secrets_file, virtual_ip
 
 pytestmark = pytest.mark.long
 
-TESTBED = "pgha-copy"
+TESTBED = bed.NAME
 ADDRESS = virtual_ip(TESTBED)
 WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"
 
 
 @pytest.fixture(scope="module")
-def small() -> Iterator[Target]:
+def small() -> Target:
     """A deployed cluster of four hosts."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("PGHA_TESTBED", TESTBED)
-        patch.setenv("PGHA_SHARED", "1")
-        is_kept = os.environ.get("PGHA_KEEP") == "1"
-        if not is_kept:
-            bed.testbed("down")
-        bed.testbed("up", "--hardened")
-        bed.deploy()
-        yield control.testbed_target(TESTBED)
-        if not is_kept:
-            bed.testbed("down")
+    states.enter_bare(PGHA_SHARED="1")
+    bed.deploy()
+    return bed.TARGET
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""A second site, as docs/sites.md describes it. The tests build on each other: make test-sites."""
+"""A second site, as docs/sites.md describes it. The last test removes the first site."""
 
 import re
 import shutil
@@ -10,39 +10,18 @@ import pytest
 
 from chaos import invariants
 from chaos.catalogue import CUT_POWER
-from tests.e2e.support import deadlines, drivers, prometheus, sites
+from tests.e2e.support import deadlines, drivers, prometheus, sites, states
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.documentation import printed
-from tests.e2e.support.sites import Site
-from tests.testbed.hosts import STATE
+from tests.e2e.support.sites import BOTH, LYON, PARIS, Site, roles
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("deployed")]
 
-FOLDER = STATE / bed.NAME / "sites"
-PARIS = Site(FOLDER / "paris", ["node1", "node2", "node3"], "pgbackrest")
-LYON = Site(FOLDER / "lyon", ["node4", "node5", "node6"], "haproxy")
-BOTH = (PARIS, LYON)
-SETTINGS = """
-postgresql_parameters |= {"wal_level": "logical"}
-postgresql_roles = {"app": {}, "feed": {"replication": True}}
-postgresql_databases = {"app": {"owner": "app", "slots": {"feed": {"plugin": "test_decoding"}}}}
-"""
 SLOT = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'feed' AND NOT temporary"
 
 
-def follow_page(text: str) -> str:
-    """Run commands of the page beside both folders, and confirm what a deploy asks."""
-    return PARIS.run(f"cd ..\n{printed('sites', text).replace(' deploy', ' deploy -y')}")
-
-
-def roles(seconds: float = deadlines.REJOIN) -> tuple[Site, Site]:
-    """Wait for two healthy sites; return the one that writes, and the one that follows."""
-    writing = bed.wait_until(
-        "a site that writes", lambda: [site for site in BOTH if site.is_in_role("leader")]
-    )[0]
-    following = LYON if writing is PARIS else PARIS
-    following.wait_following(seconds)
-    return writing, following
+@pytest.fixture(scope="module")
+def state() -> states.State:
+    return states.TWO_SITES
 
 
 def ready_roles() -> tuple[Site, Site]:
@@ -71,22 +50,7 @@ def without_loss(through: Site) -> Iterator[None]:
     assert not [site.name for site in BOTH if site.logged("replica has been created", began)]
 
 
-def test_the_first_site_alone() -> None:
-    bed.testbed("down")
-    bed.up()
-    shutil.rmtree(FOLDER, ignore_errors=True)
-    for site in BOTH:
-        site.write(SETTINGS)
-    PARIS.run("pgha deploy")
-    PARIS.sql("CREATE TABLE visits AS SELECT now() AS at; ALTER TABLE visits OWNER TO app")
-    sites.delay(PARIS, LYON)
-    assert "has no other site" in PARIS.refused("pgha site switch")
-
-
 def test_the_second_site_is_deployed_from_the_backup_of_the_first() -> None:
-    follow_page("cluster_standby =")
-    assert "Deploy ../paris first" in LYON.refused("pgha deploy")
-    follow_page("pgha -c paris deploy")
     assert LYON.logged("replica has been created using other_site", 0)
     assert LYON.sql("SELECT count(*) FROM visits") == "1"
     ready_roles()

@@ -10,6 +10,7 @@ from typing import TypeVar
 
 from tests.testbed.engine import TestbedError, apt_install, can_install, docker, say
 from tests.testbed.hosts import Host, known_hosts, ssh_key, subnet
+from tests.testbed.image import SNAPSHOT_IMAGE
 
 T = TypeVar("T")
 
@@ -63,7 +64,7 @@ def of_another_image(testbed: str, image: str) -> list[str]:
         *("--format", "{{.Names}} {{.Image}}"),
     )
     images = (line.split() for line in output.splitlines())
-    return sorted(name for name, used in images if used != image)
+    return sorted(n for n, used in images if used != image and not used.startswith(SNAPSHOT_IMAGE))
 
 
 def ensure_network(testbed: str) -> None:
@@ -83,7 +84,7 @@ def _networks(testbed: str) -> list[str]:
     ).split()
 
 
-def ensure_running(testbed: str, hosts: Sequence[Host], image: str) -> None:
+def ensure_running(testbed: str, hosts: Sequence[Host], image: Callable[[Host], str]) -> None:
     """Create or start the containers that are not running."""
     before = states(testbed)
     stopped = [host for host in hosts if before.get(host.container) != "running"]
@@ -93,12 +94,12 @@ def ensure_running(testbed: str, hosts: Sequence[Host], image: str) -> None:
         if state in _HALF_REMOVED:
             docker("rm", "--force", "--volumes", host.container)
         if state is None or state in _HALF_REMOVED:
-            docker(*_run_command(testbed, host, image))
+            docker(*_run_command(testbed, host, image(host)))
             return f"created {host.container} with address {host.address}"
         docker("unpause" if state == "paused" else "start", host.container)
         return f"started {host.container}, which was {state}"
 
-    _in_parallel(stopped, start)
+    in_parallel(stopped, start)
 
 
 def _run_command(testbed: str, host: Host, image: str) -> list[str]:
@@ -121,7 +122,7 @@ def ensure_reachable(testbed: str, hosts: Sequence[Host]) -> None:
         known.extend(f"{host.address} {' '.join(key.split()[:2])}\n" for key in host_keys)
         return f"{host.container} is {state} and accepts SSH connections"
 
-    _in_parallel(hosts, connect)
+    in_parallel(hosts, connect)
     known_hosts(testbed).write_text("".join(sorted(known)))
 
 
@@ -182,13 +183,13 @@ def remove(testbed: str) -> None:
         docker("rm", "--force", "--volumes", container)
         return f"removed {container}"
 
-    _in_parallel(list(states(testbed)), remove_container)
+    in_parallel(list(states(testbed)), remove_container)
     for network in _networks(testbed):
         docker("network", "rm", network)
         say(f"removed network {network}")
 
 
-def _in_parallel(items: Sequence[T], work: Callable[[T], str]) -> None:
+def in_parallel(items: Sequence[T], work: Callable[[T], str]) -> None:
     """Call `work` for all items in parallel, and print each result when it is ready."""
     with ThreadPoolExecutor(max_workers=_PARALLEL) as pool:
         for future in as_completed([pool.submit(work, item) for item in items]):

@@ -13,7 +13,7 @@ from tests.testbed.system import LOCAL_PACKAGES, System
 FOLDER = Path(__file__).resolve().parent
 EL, PGDG, EXPERIMENTAL = FOLDER / "el", FOLDER / "pgdg", FOLDER / "experimental"
 HOST_IMAGE, DEBIAN_IMAGE, EL_IMAGE, PGDG_IMAGE = "pgha-host", "pgha-base", "pgha-el", "pgha-pgdg"
-EXPERIMENTAL_IMAGE = "pgha-experimental"
+EXPERIMENTAL_IMAGE, SNAPSHOT_IMAGE = "pgha-experimental", "pgha-snapshot"
 LABEL = "pgha.inputs"
 # By base, the release that this machine can build with mmdebstrap.
 DEBIAN_RELEASES = {"debian13": "trixie", "debian13-pg17": "trixie", "forky": "forky"}
@@ -36,6 +36,11 @@ def ensure_image(system: System, is_hardened: bool = False) -> str:
     sources = [FOLDER / "Dockerfile", FOLDER / "entrypoint.sh", *files]
     _ensure_built(image, FOLDER, sources, {"BASE": _base_image(system)}, stage)
     return image
+
+
+def version(system: System) -> str:
+    """Return what changes with the image of hardened hosts."""
+    return _label_of(ensure_image(system, is_hardened=True))
 
 
 def _base_image(system: System) -> str:
@@ -150,7 +155,8 @@ def remove_images() -> list[str]:
     output = docker(
         "images", "--filter", f"label={LABEL}", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}"
     )
-    ours = {HOST_IMAGE, DEBIAN_IMAGE, EL_IMAGE, PGDG_IMAGE, EXPERIMENTAL_IMAGE, "<none>"}
+    ours = {HOST_IMAGE, DEBIAN_IMAGE, EL_IMAGE, PGDG_IMAGE, EXPERIMENTAL_IMAGE, SNAPSHOT_IMAGE}
+    ours.add("<none>")
     images = [line.split() for line in output.splitlines() if line.split(":")[0] in ours]
     if images:
         # Docker lists the newest images first, so derived images are removed before their base.

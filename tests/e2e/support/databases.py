@@ -46,18 +46,3 @@ def query(role: str, sql: str, database: str = "shop") -> str:
         cursor = connection.execute(sql.encode())
         row = cursor.fetchone() if cursor.description else None
         return str(row[0]) if row else ""
-
-
-def drop_all() -> None:
-    """Drop the roles and databases above, except for the testbed's own."""
-    absent = {"state": "absent"}
-    names = [name for name in DATABASES if name != "app"]
-    bed.deploy(
-        *page(
-            {name: {} if name == "app" else absent for name in ROLES},
-            {name: {} if name == "app" else absent for name in DATABASES},
-        ),
-        "--data", f"drop={','.join(names)}",
-    )  # fmt: skip
-    assert bed.sql(bed.primary(), "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'team%'") == "0"
-    bed.deploy()  # the next test's deploy has nothing to do

@@ -1,4 +1,4 @@
-"""Two sites on the hosts of one testbed, with 50 ms between them. Needs PGHA_NODES=6."""
+"""Two sites on the hosts of one testbed, with 50 ms between them."""
 
 import json
 import time
@@ -16,8 +16,9 @@ from chaos.load import LoadPlan
 from chaos.observations import Probe
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import printed
 from tests.e2e.support.folder import Folder
-from tests.testbed.hosts import gateway
+from tests.testbed.hosts import STATE, gateway
 
 MILLISECONDS = 50
 DELAY = """[Service]
@@ -150,3 +151,44 @@ def accepts_writes(login: dict[str, str], node: str) -> bool:
             return db.execute("SELECT NOT pg_is_in_recovery()").fetchone() == (True,)
     except psycopg.OperationalError:
         return False
+
+
+# --- the two sites of the tests -----------------------------------------------------------------
+
+FOLDER = STATE / bed.NAME / "sites"
+PARIS = Site(FOLDER / "paris", ["node1", "node2", "node3"], "pgbackrest")
+LYON = Site(FOLDER / "lyon", ["node4", "node5", "node6"], "haproxy")
+BOTH = (PARIS, LYON)
+SETTINGS = """
+postgresql_parameters |= {"wal_level": "logical"}
+postgresql_roles = {"app": {}, "feed": {"replication": True}}
+postgresql_databases = {"app": {"owner": "app", "slots": {"feed": {"plugin": "test_decoding"}}}}
+"""
+
+
+def follow_page(text: str) -> str:
+    """Run commands of the page beside both folders, and confirm what a deploy asks."""
+    return PARIS.run(f"cd ..\n{printed('sites', text).replace(' deploy', ' deploy -y')}")
+
+
+def roles(seconds: float = deadlines.REJOIN) -> tuple[Site, Site]:
+    """Wait for two healthy sites; return the one that writes, and the one that follows."""
+    writing = bed.wait_until(
+        "a site that writes", lambda: [site for site in BOTH if site.is_in_role("leader")]
+    )[0]
+    following = LYON if writing is PARIS else PARIS
+    following.wait_following(seconds)
+    return writing, following
+
+
+def deploy_both() -> None:
+    """Deploy the first site alone, and then the second one as docs/sites.md says."""
+    for site in BOTH:
+        site.write(SETTINGS)
+    PARIS.run("pgha deploy")
+    PARIS.sql("CREATE TABLE visits AS SELECT now() AS at; ALTER TABLE visits OWNER TO app")
+    delay(PARIS, LYON)
+    assert "has no other site" in PARIS.refused("pgha site switch")
+    follow_page("cluster_standby =")
+    assert "Deploy ../paris first" in LYON.refused("pgha deploy")
+    follow_page("pgha -c paris deploy")

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import threading
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -34,6 +35,23 @@ VIRTUAL_IP = virtual_ip(NAME)
 TARGET = control.testbed_target(NAME)
 STARTING = "Starting operation: "  # in pyinfra's log
 CURL = f"curl --silent --show-error --noproxy '*' --max-time 5 --cacert {CA_FILE}"
+
+
+# What the user has selected, before any module has changed it.
+_VARIABLES = ("PGHA_NODES", "PGHA_BASE", "PGHA_SHARED", "PGHA_MONITORING")
+_SELECTED = {name: os.environ.get(name) for name in _VARIABLES}
+
+
+def select(environment: Mapping[str, str]) -> None:
+    """Select other hosts than the user has, here and for all programs that tests start."""
+    global TARGET
+    for name, value in {**_SELECTED, **environment}.items():
+        os.environ.pop(name, None)
+        os.environ.update({name: value} if value else {})
+    HOSTS.clear()
+    HOSTS.update({host.name: host for host in hosts(NAME)})
+    NODES[:] = [name for name in HOSTS if name.startswith("node")]
+    TARGET = control.testbed_target(NAME)
 
 
 @dataclass(frozen=True)
@@ -152,7 +170,12 @@ def supports(host: str, feature: Feature) -> bool:
     return feature.is_in(on(host, query))
 
 
-members, primary = TARGET.members, TARGET.primary
+def members() -> dict[str, dict[str, Any]]:
+    return TARGET.members()
+
+
+def primary() -> str:
+    return TARGET.primary()
 
 
 def healthy() -> bool:

@@ -1,4 +1,4 @@
-"""A cluster of the first released version: this one continues with it, and with its commands."""
+"""A cluster of each released version: this one continues with it, and with its commands."""
 
 import json
 import os
@@ -6,20 +6,21 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import psycopg
 import pytest
 
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
+from tests.testbed import control
 from tests.testbed.hosts import SUBNETS, known_hosts, ssh_key
+from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long
-RELEASED = "eb387fa"
-OTHER = "pgha-copy"
-HAPROXY = f"{SUBNETS[OTHER]}.31"
+# By commit, a system on which that version was tested.
+RELEASES = {"eb387fa": "forky", "f4a13fa9": "debian13-pg17"}
+HAPROXY = bed.HOSTS["haproxy"].address
 # Their examples in the released documentation run here.
 SCRIPTS = (
     "deploy", "verify", "day2/status", "day2/drift", "day2/switchover", "day2/rotate_passwords",
@@ -39,39 +40,36 @@ def run(folder: Path, *arguments: str) -> str:
     return done.stdout
 
 
-@pytest.fixture(scope="module")
-def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The files of the released version."""
-    folder = tmp_path_factory.mktemp("released")
-    files = subprocess.run(["git", "archive", RELEASED], cwd=bed.ROOT, capture_output=True)
-    if files.returncode != 0:
-        pytest.skip(f"this clone has no history: {files.stderr.decode()}")
-    subprocess.run(["tar", "-x"], cwd=folder, input=files.stdout, check=True)
-    return folder
+@pytest.fixture(scope="module", params=RELEASES)
+def released(request: pytest.FixtureRequest) -> Path:
+    """The files of a released version."""
+    return control.release(request.param)
 
 
 @pytest.fixture(scope="module")
-def inventory(released: Path) -> Iterator[Path]:
+def inventory(released: Path) -> Path:
     """The inventory of a cluster that the released version has deployed, with a table."""
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("PGHA_TESTBED", OTHER)
-        patch.setenv("PGHA_BASE", "forky")  # where that version was tested
-        for command in ("down", "up"):
-            bed.testbed(command)
+    states.enter_bare(is_hardened=False, PGHA_BASE=RELEASES[released.name])
+    folder = released / "clusters" / "shop"
+    shutil.rmtree(folder, ignore_errors=True)
+    if released.name == "eb387fa":
         subprocess.run(["make", "cluster", "NAME=shop"], cwd=released, check=True)
-        folder = released / "clusters" / "shop"
-        login = {"ssh_key": ssh_key(OTHER), "ssh_known_hosts_file": known_hosts(OTHER)}
-        options = "".join(f', "{name}": "{value}"' for name, value in login.items())
-        text = (folder / "inventory.py").read_text().replace('"deploy"', f'"deploy"{options}')
-        (folder / "inventory.py").write_text(text.replace("10.0.0.", f"{SUBNETS[OTHER]}."))
-        settings = folder / "group_data" / "all.py"
-        text = settings.read_text().replace("10.0.0.0/8", "172.30.0.0/16")
-        small = "packages_source = 'distribution'\npostgresql_min_free_mib = 256\n"
-        settings.write_text(text + small)
-        run(released, "clusters/shop/inventory.py", "deploy.py", "-y")
-        query("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id", folder)
-        yield folder / "inventory.py"
-        bed.testbed("down")
+    else:
+        new = [sys.executable, "pgha_cli", "new", "clusters/shop"]
+        subprocess.run(new, cwd=released, stdin=subprocess.DEVNULL, check=True)
+    login = {"ssh_key": ssh_key(bed.NAME), "ssh_known_hosts_file": known_hosts(bed.NAME)}
+    options = "".join(f', "{name}": "{value}"' for name, value in login.items())
+    text = (folder / "inventory.py").read_text().replace('"deploy"', f'"deploy"{options}')
+    (folder / "inventory.py").write_text(text.replace("10.0.0.", f"{SUBNETS[bed.NAME]}."))
+    settings, version = folder / "group_data" / "all.py", system_of(bed.NAME).postgresql_version
+    settings.write_text(
+        settings.read_text().replace("10.0.0.0/8", "172.30.0.0/16")
+        + f"packages_source = 'distribution'\npostgresql_version = {version}\n"
+        + "postgresql_min_free_mib = 256\n"
+    )
+    run(released, "clusters/shop/inventory.py", "deploy.py", "-y")
+    query("CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id", folder)
+    return folder / "inventory.py"
 
 
 def query(sql: str, folder: Path) -> list[tuple[object, ...]]:
@@ -91,9 +89,13 @@ def replica(folder: Path) -> str:
     return "shop-node2" if str(address).endswith(".11") else "shop-node1"
 
 
-def test_this_version_continues_with_the_cluster(inventory: Path) -> None:
+def test_this_version_continues_with_the_cluster(inventory: Path, released: Path) -> None:
+    started = [bed.sql(node, "SELECT pg_postmaster_start_time()") for node in bed.NODES]
     output = run(bed.ROOT, str(inventory), "deploy.py", "-y")
-    assert "restarts services whose units differ" in output, "restarts are announced"
+    if released.name == "eb387fa":
+        assert "restarts services whose units differ" in output, "restarts are announced"
+    assert [bed.sql(node, "SELECT pg_postmaster_start_time()") for node in bed.NODES] == started
+    assert "pgha-pre-promote" in bed.on("node1", "cat /etc/patroni/config.yml")
     assert query("SELECT count(*) FROM orders", inventory.parent) == [(1000,)]
     again = json.loads(run(bed.ROOT, str(inventory), "deploy.py", "-y", "--json"))
     changes = [each["name"] for each in again["results"]["operations"] if each["success"]]
@@ -109,7 +111,9 @@ def test_the_examples_of_the_released_documentation_still_work(
         f"{script}.py{options}" for script, options in found
         if script in SCRIPTS and not UNSUITABLE.search(options)
     )  # fmt: skip
-    assert len(examples) >= 10
+    if released.name != "eb387fa":  # its pages have commands of pgha instead
+        examples = dict.fromkeys(f"{script}.py" for script in SCRIPTS)
+    assert len(examples) >= len(SCRIPTS)
     for example in examples:
         example = re.sub(r"candidate=\w+", f"candidate={replica(inventory.parent)}", example)
         arguments = re.sub(r"(?<!-)\b(node\d)", r"shop-\1", example).split()

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import (
     CONFIRM,
@@ -42,7 +42,12 @@ SELF_JOIN = "SELECT max(a.city) FROM orders a JOIN orders b USING (id)"
 
 
 @pytest.fixture(scope="module")
-def data(deployed: bed.Run) -> None:
+def state() -> states.State:
+    return states.PG17_OF_PGDG
+
+
+@pytest.fixture(scope="module")
+def data(deployed: None) -> None:
     bed.sql(bed.primary(), DATA)
 
 

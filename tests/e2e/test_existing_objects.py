@@ -1,6 +1,5 @@
 """Roles and databases that were created by hand can be added to the settings."""
 
-from collections.abc import Iterator
 from typing import Any
 
 import psycopg
@@ -37,7 +36,7 @@ def refusal(roles: dict[str, Any], databases: dict[str, Any]) -> str:
 
 
 @pytest.fixture(scope="module")
-def adopted(deployed: bed.Run) -> Iterator[bed.Run]:
+def adopted(deployed: None) -> bed.Run:
     """The cluster with the settings above, where zabbix and crm existed before."""
     bed.sql(
         bed.primary(),
@@ -53,13 +52,7 @@ def adopted(deployed: bed.Run) -> Iterator[bed.Run]:
     secrets = yaml.safe_load(file.read_text())
     secrets["roles"]["zabbix"] = PASSWORD
     file.write_text(yaml.safe_dump(secrets))
-    yield bed.deploy(*page(ROLES, DATABASES))
-    bed.deploy(
-        *page(dict.fromkeys(ROLES, ABSENT) | {"app": {}},
-              dict.fromkeys(DATABASES, ABSENT) | {"app": {}}),
-        "--data", "drop=crm,my-shop",
-    )  # fmt: skip
-    bed.deploy()
+    return bed.deploy(*page(ROLES, DATABASES))
 
 
 def test_a_role_and_a_database_are_adopted_with_their_users(
@@ -107,3 +100,12 @@ def test_what_leaves_the_settings_loses_its_access(adopted: bed.Run, cluster: No
     with pytest.raises(psycopg.OperationalError, match="permission denied for database"):
         query("jane.doe", "SELECT id FROM customer", "crm")
     assert query("zabbix", "SELECT id FROM customer", "crm") == "8"
+
+
+def test_what_was_adopted_can_be_dropped(adopted: bed.Run) -> None:
+    bed.deploy(
+        *page(dict.fromkeys(ROLES, ABSENT) | {"app": {}},
+              dict.fromkeys(DATABASES, ABSENT) | {"app": {}}),
+        "--data", "drop=crm,my-shop",
+    )  # fmt: skip
+    assert "crm" not in bed.sql(bed.primary(), "SELECT datname FROM pg_database").split()

@@ -12,7 +12,7 @@ pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
 def install_forky(name: str) -> None:
     forky = image.ensure_image(system.choose("forky"), is_hardened=True)
     bed.docker("rm", "--force", bed.container(name))
-    containers.ensure_running(bed.NAME, [bed.HOSTS[name]], forky)
+    containers.ensure_running(bed.NAME, [bed.HOSTS[name]], lambda _: forky)
     containers.ensure_reachable(bed.NAME, [*bed.HOSTS.values()])
 
 
@@ -37,4 +37,8 @@ def test_replace_every_host() -> None:
             pgha("deploy", "--replaced-hosts", name, "-y")
     assert "The hosts run Debian 14" in pgha("deploy")
     pgha("check")
-    bed.on(bed.primary(), "/usr/lib/postgresql/18/bin/pg_amcheck -d app", user="postgres")
+    bed.on(
+        bed.primary(),
+        "/usr/lib/postgresql/18/bin/pg_amcheck --install-missing -d app",
+        user="postgres",
+    )

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 import psycopg
 import pytest
 
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import (
     BEHIND_THE_POOLS,
@@ -18,6 +18,11 @@ from tests.e2e.support.upgrading import (
 )
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
+
+
+@pytest.fixture(scope="module")
+def state() -> states.State:
+    return states.PG17
 
 
 def started(host: str, unit: str) -> str:

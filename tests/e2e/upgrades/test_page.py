@@ -1,12 +1,11 @@
 """docs/upgrades.md as printed, from PostgreSQL 18 to 19, with a subscriber. It has new hosts."""
 
 import re
-from collections.abc import Iterator
 
 import pytest
 import yaml
 
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
 from tests.e2e.support.folder import Folder, writing
@@ -23,16 +22,13 @@ postgresql_databases = {"app": {"schemas": {"public": {"read": ["cdc"]}}, "slots
 
 
 @pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Folder]:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("PGHA_BASE", "forky-pg19")
-        bed.testbed("down")
-        bed.testbed("up")
-        cluster = Folder(tmp_path_factory.mktemp("clusters") / "pgha")
-        cluster.create(SETTINGS)
-        cluster.describe(bed.NODES, haproxy="haproxy", pgbackrest="pgbackrest")
-        cluster.run("pgha deploy")
-        yield cluster
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Folder:
+    states.enter_bare(PGHA_BASE="forky-pg19")
+    cluster = Folder(tmp_path_factory.mktemp("clusters") / "pgha")
+    cluster.create(SETTINGS)
+    cluster.describe(bed.NODES, haproxy="haproxy", pgbackrest="pgbackrest")
+    cluster.run("pgha deploy")
+    return cluster
 
 
 def follow(folder: Folder, command: str, answer: str = "") -> str:

@@ -1,0 +1,135 @@
+"""The states of the testbed that modules start from.
+
+A state is built once for each version of the product, and kept as a snapshot. So a module depends
+on no other one, and cleans up nothing. With PGHA_KEEP=1, it continues on the containers that run.
+"""
+
+import hashlib
+import os
+import re
+import shutil
+from collections.abc import Callable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import cache
+
+from tests.e2e.support import deadlines, sites
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import change_settings, pgha
+from tests.testbed import control, image, snapshots, system
+from tests.testbed.hosts import STATE
+
+# What decides about the hosts of a state, beside their image.
+SOURCES = (
+    "*.py", "day2/*.py", "facts/*.py", "group_data/*.py", "inventories/**/*.py",
+    "operations/**/*.py", "pgha/**/*.py", "pgha_cli/**/*.py", "templates/*/*",
+)  # fmt: skip
+BUILDERS = ("states.py", "sites.py", "folder.py")
+STOP_REPLICA = "test ! -e /data/pgdata/standby.signal || systemctl stop patroni; apt-get clean"
+
+
+def wait_healthy() -> None:
+    """Wait until the replicas confirm commits, and clients reach the primary and the replicas."""
+
+    def is_routed() -> bool:
+        proxies, replicas = bed.TARGET.names("haproxy"), {*bed.NODES} - {bed.primary()}
+        states = (bed.server_state(p, "ro_replicas", node) for p in proxies for node in replicas)
+        has_address = bed.VIRTUAL_IP in "".join(bed.on(p, "ip address") for p in proxies)
+        return has_address and all(state.startswith("UP") for state in states)
+
+    def has_voters() -> bool:
+        return "replica" not in [member["role"] for member in bed.members().values()]
+
+    for ready in (bed.TARGET.is_healthy, has_voters, is_routed):
+        bed.wait_until("a healthy cluster after its start", ready, deadlines.REJOIN)
+
+
+@dataclass(frozen=True)
+class State:
+    """How a state is built from another one, or from bare hosts.
+
+    + environment: selects the hosts and their groups; see tests/testbed/hosts.py
+    + wait: returns when the hosts are ready after their start
+    """
+
+    name: str
+    build: Callable[[], object]
+    parent: "State | None" = None
+    environment: Mapping[str, str] = field(default_factory=dict)
+    wait: Callable[[], object] = wait_healthy
+
+
+def _deploy() -> None:
+    """Deploy to hosts of which one has a user postgres already, which is no system user."""
+    home = bed.platform().postgres_home
+    bed.on("node3", f"id postgres 2>/dev/null || useradd -m -u 1500 -d {home} postgres")
+    bed.deploy()
+
+
+def _deploy_17() -> None:
+    change_settings(packages_source="distribution", postgresql_version=17)
+    bed.deploy()
+
+
+def _upgrade_to_pgdg() -> None:
+    change_settings(packages_source="pgdg")
+    bed.deploy()
+    pgha("upgrade", "-y")
+    bed.deploy()
+
+
+DEPLOYED = State("deployed", _deploy)
+# The repository host is also in the group monitoring.
+MONITORED = State("monitored", bed.deploy, DEPLOYED, {"PGHA_MONITORING": "1"})
+# PostgreSQL 17 with nothing but Debian's packages; the same with those of PGDG.
+PG17 = State("pg17", _deploy_17)
+PG17_OF_PGDG = State("pg17-of-pgdg", _upgrade_to_pgdg, PG17)
+TWO_SITES = State("two-sites", sites.deploy_both, None, {"PGHA_NODES": "6"}, sites.roles)
+
+
+def is_kept() -> bool:
+    return os.environ.get("PGHA_KEEP") == "1"
+
+
+def enter_bare(is_hardened: bool = True, **environment: str) -> None:
+    """Start new hosts without any deploy, and one host outside the cluster."""
+    bed.select(environment)
+    if not is_kept():
+        bed.testbed("down")
+        shutil.rmtree(STATE / bed.NAME, ignore_errors=True)
+    bed.up() if is_hardened else bed.testbed("up")
+
+
+def enter(state: State) -> None:
+    """Start the hosts of a state; build it first if this version has no snapshot of it."""
+    bed.select(state.environment)
+    if is_kept():
+        bed.up()
+        if state is not TWO_SITES:
+            bed.deploy()
+        return
+    base = os.environ.get("PGHA_BASE") or system.DEFAULT_BASE
+    parts = (state.name, base, str(len(bed.NODES)), os.environ.get("PGHA_RELEASE"))
+    name, hosts = (
+        re.sub(r"\W", "-", "-".join(filter(None, parts))),
+        [*bed.HOSTS.values(), bed.OUTSIDER],
+    )
+    version = _version(base)
+    if not snapshots.exists(bed.NAME, name, version):
+        enter(state.parent) if state.parent else enter_bare(True, **state.environment)
+        bed.select(state.environment)
+        state.build()
+        with ThreadPoolExecutor() as pool:  # the primary stops last, so that it stays the primary
+            [*pool.map(lambda host: bed.on(host, STOP_REPLICA, check=False), bed.HOSTS)]
+        snapshots.take(bed.NAME, name, version, hosts)
+    snapshots.start(bed.NAME, name, hosts)
+    state.wait()
+
+
+@cache
+def _version(base: str) -> str:
+    """Return a hash of everything that the hosts of a state depend on."""
+    files = [path for pattern in SOURCES for path in sorted(control.product().glob(pattern))]
+    files += [bed.ROOT / "tests/e2e/support" / name for name in BUILDERS]
+    contents = b"\0".join(path.read_bytes() for path in files)
+    return hashlib.sha256(contents + image.version(system.choose(base)).encode()).hexdigest()

@@ -1,0 +1,75 @@
+"""Snapshots of a testbed: the disks of its stopped containers, and its folder in .testbed/.
+
+Containers have fixed addresses and no volumes, so an image of each is all that a host consists of.
+"""
+
+import json
+import shutil
+import time
+from collections.abc import Sequence
+from pathlib import Path
+
+from tests.testbed import containers
+from tests.testbed.engine import docker, say
+from tests.testbed.hosts import STATE, Host
+from tests.testbed.image import SNAPSHOT_IMAGE
+
+# After that, the checks would find old backups, and timers would catch up on them at each start.
+MAX_AGE_SECONDS = 12 * 3600
+
+
+def exists(testbed: str, name: str, version: str) -> bool:
+    """Return whether there is a complete and recent snapshot of this version of the product."""
+    try:
+        taken = json.loads(_description(testbed, name).read_text())
+    except FileNotFoundError:
+        return False
+    is_current = taken["version"] == version and time.time() - taken["time"] < MAX_AGE_SECONDS
+    return is_current and bool(
+        docker("image", "inspect", "-f", "{{.Id}}", *taken["images"], check=False)
+    )
+
+
+def take(testbed: str, name: str, version: str, hosts: Sequence[Host]) -> None:
+    """Shut the hosts down, and replace the snapshot with this name. The containers are removed."""
+    description, folder = _description(testbed, name), _folder(testbed, name)
+    description.unlink(missing_ok=True)
+    images = [_image(testbed, name, host) for host in hosts]
+    docker("rmi", *images, check=False)
+
+    def save(host: Host) -> str:
+        docker("stop", "--time", "90", host.container)
+        docker("commit", host.container, _image(testbed, name, host), timeout=600)
+        return f"saved {host.container}"
+
+    containers.in_parallel(hosts, save)
+    containers.remove(testbed)
+    _copy(STATE / testbed, folder)
+    description.write_text(json.dumps({"version": version, "time": time.time(), "images": images}))
+
+
+def start(testbed: str, name: str, hosts: Sequence[Host]) -> None:
+    """Replace the containers and the folder of a testbed with those of a snapshot."""
+    say(f"starting the snapshot {name}")
+    containers.remove(testbed)
+    _copy(_folder(testbed, name), STATE / testbed)
+    containers.ensure_network(testbed)
+    containers.ensure_running(testbed, hosts, lambda host: _image(testbed, name, host))
+    containers.ensure_reachable(testbed, hosts)
+
+
+def _copy(source: Path, target: Path) -> None:
+    shutil.rmtree(target, ignore_errors=True)
+    shutil.copytree(source, target, symlinks=True)
+
+
+def _image(testbed: str, name: str, host: Host) -> str:
+    return f"{SNAPSHOT_IMAGE}:{testbed}-{name}-{host.name}"
+
+
+def _folder(testbed: str, name: str) -> Path:
+    return STATE / "snapshots" / testbed / name
+
+
+def _description(testbed: str, name: str) -> Path:
+    return STATE / "snapshots" / testbed / f"{name}.json"
