@@ -27,7 +27,7 @@ def _releases() -> str:
         notes = [release.note] if release.note else []
         if not release.has_pgbouncer_exporter:
             notes.append("no metrics of PgBouncer's pools")
-        state, postgresql = f"**{release.support}**", release.postgresql or "none"
+        state, postgresql = f"**{release.support}**", release.postgresql or "too old"
         rows.append((release.name, state, postgresql, "; ".join(notes)))
     return _table(("System", "State", "Its own PostgreSQL", "Notes"), rows)
 
