@@ -10,6 +10,7 @@ from typing import Any
 import yaml
 
 from tests.support import command_line
+from tests.support.clusters import ROOT
 
 ENVIRONMENT = {"PYINFRA_FAKE_DELAY": "0", "PYINFRA_FAKE_DELAY_JITTER": "0",
                "PYINFRA_PROGRESS": "off"}  # fmt: skip
@@ -39,6 +40,15 @@ class Run:
         """Return the names of the operations, also if another script includes deploy.py."""
         return [operation["name"].removeprefix("deploy.py | ") for operation in self.operations]
 
+    @property
+    def steps(self) -> list[str]:
+        """Return what has changed hosts, in its order, such as "Reboot: node1"."""
+        return [
+            f"{name}: {' '.join(sorted(host.removeprefix('@fake/') for host in each['success']))}"
+            for name, each in zip(self.names, self.operations, strict=True)
+            if each["success"]
+        ]
+
     def hosts(self, name: str) -> set[str]:
         """Return the hosts on which operations with this name ran."""
         operations = [operation for operation in self.operations if operation["name"] == name]
@@ -56,6 +66,14 @@ FAKE = "tests/inventories/fake.py"
 def pyinfra(*arguments: str, situation: str = "") -> Run:
     """Run pyinfra's command line on the fake hosts; `situation` is a key of fake.SITUATIONS."""
     return Run(*command_line.run(arguments, os.environ | ENVIRONMENT | {"PGHA_FAKE": situation}))
+
+
+def simulate(script: str, *arguments: str, secrets: Path, **state: Any) -> Run:
+    """Run a script on a cluster in a state; tests/support/simulation.py describes that."""
+    inventory = ROOT / "tests/inventories/running.py"
+    given = (str(inventory), str(ROOT / script), "-y", "--json", *arguments)
+    environment = os.environ | ENVIRONMENT | {"PGHA_SIMULATION": json.dumps(state)}
+    return Run(*command_line.run((*given, *data(secrets_file=str(secrets))), environment))
 
 
 def refused(run: Run) -> str:

@@ -1,0 +1,227 @@
+"""The order of each script's steps, on a simulated cluster whose primary is node2."""
+
+import re
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.support.clusters import ROOT
+from tests.support.scripts import Run, data, refused, simulate
+
+Script = Callable[..., Run]
+MEMBERS, ALL = "node1 node2 node3", "haproxy node1 node2 node3 pgbackrest"
+SWITCHOVER = (
+    f"Require a healthy cluster and write a checkpoint: {MEMBERS}",
+    "Pause pooled sessions: haproxy",
+    "Switch over: node1",
+    "Resume pooled sessions: haproxy",
+)
+# A major upgrade that has ended, with its way back on node3.
+UPGRADED = {
+    "upgrade": {"node3": "finished"}, "versions": {"node1": 19, "node2": 19}, "stopped": ["node3"],
+}  # fmt: skip
+
+
+@pytest.fixture
+def script(secrets_file: Path) -> Script:
+    def run(path: str, state: dict[str, Any] | None = None, *more: str, **options: str) -> Run:
+        return simulate(path, *more, *data(**options), secrets=secrets_file, **state or {})
+
+    return run
+
+
+def assert_steps(run: Run, *expected: str) -> None:
+    """Require that the steps with these names run exactly so. Others may come between them."""
+    assert run.code == 0, run.stderr[-2000:]
+    names = {step.rpartition(": ")[0] for step in expected}
+    assert [step for step in run.steps if step.rpartition(": ")[0] in names] == [*expected]
+
+
+def test_every_script_has_a_run_on_the_fake_hosts() -> None:
+    tests = "".join(path.read_text() for path in Path(__file__).parent.glob("test_*.py"))
+    tests += (ROOT / "tests/support/scripts.py").read_text()
+    scripts = {f"day2/{path.name}" for path in (ROOT / "day2").glob("*.py")}
+    assert scripts - {*re.findall(r'"(day2/\w+\.py)"', tests)} == set()
+
+
+def test_clients_wait_during_a_switchover(script: Script) -> None:
+    assert_steps(script("day2/switchover.py"), *SWITCHOVER)
+
+
+def test_a_failover_promotes_the_member_with_the_most_wal(script: Script) -> None:
+    run = script("day2/failover.py", {"primary": "", "down": ["node2"]}, confirm="pgha")
+    assert_steps(run, "Promote the member, and accept the loss of commits: node3")
+
+
+def test_a_failover_is_refused_while_there_is_a_primary(script: Script) -> None:
+    assert "node2" in refused(script("day2/failover.py", confirm="pgha"))
+
+
+def test_the_primary_hands_over_before_its_reboot(script: Script) -> None:
+    assert_steps(
+        script("day2/reboot.py", reboot_host="@fake/node2"),
+        *SWITCHOVER,
+        "Move pooled reads to other members: haproxy",
+        "Reboot: node2",
+        "Route reads to all replicas again: haproxy",
+    )
+
+
+def test_updates_reach_one_member_at_a_time_and_the_primary_last(script: Script) -> None:
+    def update(node: str) -> tuple[str, ...]:
+        return f"Install updates: {node}", f"Restart services: {node}"
+
+    run = script("day2/upgrade.py", {"updates": ["patroni"]})
+    steps = (*update("node1"), *update("node3"), *SWITCHOVER, *update("node2"))
+    assert_steps(run, f"Download updates: {MEMBERS}", *steps)
+
+
+def test_the_trial_of_an_upgrade_changes_only_the_repository_host(script: Script) -> None:
+    run = script("day2/upgrade_trial.py", major="19")
+    assert_steps(run, "Install packages: pgbackrest", "Upgrade a restored copy: pgbackrest")
+    assert {step.rpartition(": ")[2] for step in run.steps} == {"pgbackrest"}
+
+
+def test_a_major_upgrade_leaves_one_member_as_the_way_back(script: Script) -> None:
+    assert_steps(
+        script("day2/upgrade_major.py", major="19", confirm="pgha"),
+        f"Install packages: {ALL}",
+        "Start the upgrade on the replicas: node1 node3",
+        "Start the upgrade on the primary: node2",
+        "Pause pooled sessions: haproxy",
+        "Upgrade the primary: node2",
+        "Resume pooled sessions: haproxy",
+        "Configure Patroni: node1 node2",
+        "Create the stanza and the first backup: pgbackrest",
+        "Remove the files of the upgrade: node1 node2",
+        "Note that the upgrade is finished: node3",
+    )
+
+
+def test_keeping_an_upgrade_forgets_it_last(script: Script) -> None:
+    assert_steps(
+        script("day2/upgrade_keep.py", UPGRADED),
+        "Delete the data of PostgreSQL 18: node3",
+        "Configure Patroni: node3",
+        "Remove the files of the upgrade: node3",
+    )
+
+
+def test_the_undo_of_an_upgrade_stops_the_new_version_first(script: Script) -> None:
+    assert_steps(
+        script("day2/upgrade_undo.py", UPGRADED, confirm="pgha"),
+        "Note the undo: node3",
+        f"Stop PostgreSQL 19: {MEMBERS}",
+        "Let Patroni accept the old data: node1",
+        "Configure Patroni: node3",
+        "Create the stanza and the first backup: pgbackrest",
+        "Configure Patroni: node1 node2",
+        "Remove the files of the upgrade: node3",
+    )
+
+
+def test_a_restore_stops_the_cluster_only_when_it_has_reached_the_target(script: Script) -> None:
+    assert_steps(
+        script("day2/restore.py", target="latest", confirm="pgha"),
+        f"Write the restore plan: {MEMBERS}",
+        "Restore a backup beside the data and recover it to the target: node1",
+        "Stop the replicas: node1 node3",
+        f"Stop the primary: {MEMBERS}",
+        "Remove the old cluster state from etcd: node1",
+        "Promote the restored database: node1",
+        "Move the old data aside and start the restored database: node1",
+        "Take a full backup: pgbackrest",
+        "Re-create the replicas: node2 node3",
+        "Remove the restore plan: node2 node3",
+        "Remove the restore plan: node1",
+    )
+
+
+def test_a_restore_test_runs_on_the_repository_host(script: Script) -> None:
+    run = script("day2/restore_test.py")
+    assert run.steps == ["Run a restore test: pgbackrest"]
+    assert "20260301-100000F restored in 9 s" in run.output
+
+
+def test_a_primary_that_leaves_hands_over_and_loses_its_data_last(script: Script) -> None:
+    assert_steps(
+        script("day2/remove.py", leaving="@fake/node2", leaving_group="postgres"),
+        f"Record the hosts that leave: {ALL}",
+        *SWITCHOVER,
+        "Stop HAProxy and PostgreSQL: node2",
+        "Configure Patroni: node1 node3",
+        "Configure HAProxy: haproxy",
+        "Delete the data: node2",
+        f"Forget the hosts that have left: {ALL}",
+    )
+
+
+def test_a_cluster_is_destroyed_without_a_failover_and_keeps_its_backups(script: Script) -> None:
+    assert_steps(
+        script("day2/destroy.py", confirm="pgha"),
+        "Stop the replicas: node1 node3",
+        f"Stop PostgreSQL: {MEMBERS}",
+        f"Set the backups aside: {MEMBERS} pgbackrest",
+        f"Delete the data: {ALL}",
+        f"Put back what the host had before: {ALL}",
+    )
+
+
+def test_an_adoption_prepares_everything_before_its_restart(script: Script) -> None:
+    assert_steps(
+        script("day2/adopt.py", {"adoption": {}}, confirm="pgha"),
+        f"Set the old files aside: {ALL}",
+        f"Install packages: {ALL}",
+        "Enable etcd authentication: node1",
+        "Restart PostgreSQL under Patroni: node2",
+        "Allow replicas: node2",
+        f"Allow deploys: {ALL}",
+    )
+
+
+def test_the_undo_of_an_adoption_stops_the_primary_last(script: Script) -> None:
+    flags = {"node2": ["begun", "saved", "role.primary", "replicated"]}
+    assert_steps(
+        script("day2/adopt_undo.py", {"adoption": flags}, confirm="pgha"),
+        f"Refuse deploys: {ALL}",
+        "Stop the replica: haproxy node1 node3 pgbackrest",
+        "Stop the primary: node2",
+        f"Put the old files back: {ALL}",
+        "Start the old primary: node2",
+    )
+
+
+def test_the_following_site_asks_for_the_change(script: Script) -> None:
+    run = script("day2/site_switch.py", {"site": "follows"}, cluster_standby="../lyon")
+    assert run.steps == ["Request the change of site: node2"]
+
+
+def test_a_site_is_promoted_only_if_the_other_one_is_lost(script: Script) -> None:
+    options = {"cluster_standby": "../lyon", "confirm": "pgha"}
+    run = script("day2/site_promote.py", {"site": "alone"}, **options)
+    assert run.steps == ["Promote this site: node2"]
+    assert "site switch" in refused(script("day2/site_promote.py", {"site": "follows"}, **options))
+
+
+@pytest.mark.parametrize("path", ["day2/status.py", "verify.py"])
+def test_a_report_changes_nothing(path: str, script: Script) -> None:
+    assert script(path).steps == []
+
+
+def test_drift_names_what_a_deploy_would_change(script: Script) -> None:
+    run = script("day2/drift.py")
+    assert run.code == 3
+    assert re.search(r"@fake/haproxy +Configure HAProxy", run.output)
+
+
+@pytest.mark.parametrize(
+    ("path", "key"),
+    [("day2/client_certificate.py", "app.key"), ("day2/export_monitoring.py", "prometheus/*.key")],
+)
+def test_a_new_key_is_private(path: str, key: str, script: Script, tmp_path: Path) -> None:
+    folders = ("--chdir", str(tmp_path), "--group-data", str(ROOT / "group_data"))
+    run = script(path, None, *folders, role="app", monitoring_networks='["10.9.0.0/24"]')
+    assert run.code == 0, run.stderr[-2000:]
+    assert [file.stat().st_mode & 0o777 for file in tmp_path.glob(key)] == [0o600]

@@ -1,0 +1,299 @@
+"""A running cluster on the fake hosts, for whole runs of the scripts.
+
+It answers facts by their class, and some commands change its state, such as a switchover. Other
+facts get the output of tests/inventories/fake.py. Waits take no time, and no health check runs.
+"""
+
+import json
+import re
+import time
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+import gevent
+from pyinfra.api import Host
+from pyinfra.api.exceptions import ConnectError
+from pyinfra.connectors.fake import FakeConnector
+
+from facts.environment import HostEnvironment
+from facts.files import ComponentState, UnitState
+from facts.foreign import ForeignSoftware
+from facts.gate import Gate
+from facts.host import DataDirectory
+from facts.sites import Sites
+from facts.together import Together
+from operations import checks, run
+from operations.util import other_site
+from pgha import major_report, record
+from pgha.cluster import Cluster
+from pgha.major import MajorPlan, Progress
+from pgha.membership import Member
+from pgha.record import Record
+from pgha.safety import EtcdMember, PatroniMember
+from pgha.site_guard import protocol
+from pgha.site_guard.lag import Lag
+from pgha.upgrades import Update
+from tests.support import adoption, fact_values
+from tests.support.clusters import ADDRESSES
+
+PREFIX = "@fake/"
+NODES = ("node1", "node2", "node3")
+PLAN = MajorPlan(18, 19, f"{PREFIX}node2", f"{PREFIX}node3", "7", "2026-03-01 12:00:00 UTC")
+
+
+@dataclass
+class Simulation:
+    """The state of the cluster. Hosts have their short names here.
+
+    + primary: "" if there is none
+    + down: the hosts that are unreachable
+    + stopped: the members whose Patroni does not run
+    + updates: the packages for which all hosts have an update
+    + upgrade: by member, the state of its part in the major upgrade PLAN
+    + versions: by member, that of its data if it is not 18
+    + adoption: by host, the flags of an adoption; None for hosts that pgha has deployed
+    + site: "follows" or "writes" with another site, "alone" if that is lost, "" without one
+    """
+
+    primary: str = "node2"
+    down: list[str] = field(default_factory=list)
+    stopped: list[str] = field(default_factory=list)
+    etcd: list[str] = field(default_factory=lambda: [*NODES])
+    updates: list[str] = field(default_factory=list)
+    upgrade: dict[str, str] = field(default_factory=dict)
+    versions: dict[str, int] = field(default_factory=dict)
+    adoption: dict[str, list[str]] | None = None
+    site: str = ""
+    # By host, what commands have done: replaced programs, and the steps of a restore.
+    outdated: dict[str, list[str]] = field(default_factory=dict)
+    plans: dict[str, dict[str, Any]] = field(default_factory=dict)
+    marks: dict[str, str] = field(default_factory=dict)
+    moved: dict[str, list[str]] = field(default_factory=dict)
+
+    # --- facts: each method has the name of its class -----------------------------------------
+
+    def PatroniStatus(self, _: str, urls: dict[str, str]) -> list[PatroniMember]:
+        return [self._member(name.removeprefix(PREFIX)) for name in urls]
+
+    def PatroniCluster(self, _: str, **__: Any) -> list[PatroniMember]:
+        return [member for member in map(self._member, NODES) if member.state != "unreachable"]
+
+    def PatroniViews(self, host: str, urls: list[str]) -> dict[str, Any]:
+        return dict.fromkeys(urls, {"members": self.PatroniCluster(host), "paused": False})  # noqa: RUF024
+
+    def _member(self, name: str) -> PatroniMember:
+        member = PatroniMember(PREFIX + name, "quorum_standby", "streaming", 1, 0)
+        member = replace(member, address=ADDRESSES[name], replayed=int(name[-1]))
+        if name in (*self.down, *self.stopped):
+            return PatroniMember(PREFIX + name, "replica", "unreachable")
+        if name == self.primary:
+            return replace(member, role="leader", state="running")
+        return member if self.primary else replace(member, role="replica", state="running")
+
+    def GateState(self, _: str, **__: Any) -> Gate:
+        reason = "no member is promoted: the last commit may be only on node2"
+        return Gate(True, "on" if self.primary else reason, [])
+
+    def EtcdMembers(self, _: str, **__: Any) -> list[EtcdMember]:
+        return [EtcdMember(n, PREFIX + n, f"https://{ADDRESSES[n]}:2380") for n in self.etcd]
+
+    def EtcdVotes(self, _: str, endpoints: str) -> dict[str, bool]:
+        down = [ADDRESSES[name] for name in self.down]
+        return {url: url[8:].partition(":")[0] not in down for url in endpoints.split(",")}
+
+    def EtcdValue(self, _: str, **__: Any) -> str:
+        return "8" if 19 in self.versions.values() else PLAN.system
+
+    def ConfiguredHosts(self, _: str) -> list[Member]:
+        groups = {"haproxy": "haproxy", **dict.fromkeys(NODES, "postgres")}
+        return [Member(group, PREFIX + name, ADDRESSES[name]) for name, group in groups.items()]
+
+    def PhysicalSlots(self, _: str, **__: Any) -> list[str]:
+        return []
+
+    def HostRecord(self, host: str, **__: Any) -> Record:
+        if self.adoption is not None:
+            return Record()
+        settings = record.settings(run.cluster())
+        return Record(PREFIX + host, ADDRESSES[host], settings, 1, record.version())
+
+    def HostEnvironment(self, _: str, paths: list[str], **__: Any) -> Any:
+        return HostEnvironment().process([*(f"path {path}" for path in paths), "end"])
+
+    def ScheduledCheckResults(self, _: str, **__: Any) -> dict[str, Any]:
+        now = int(time.time())
+        result = {"passed": True, "seconds": 9, "finished": now, "recovered_to": now}
+        return {"restore-test": {**result, "backup": "20260301-100000F"}}
+
+    def ForeignSoftware(self, _: str, **__: Any) -> Any:
+        return ForeignSoftware().process(["end"])
+
+    def KnownFilesAndUnits(self, host: str, **__: Any) -> ComponentState:
+        return self.FilesAndUnits(host, units=[])
+
+    def DataDirectory(self, host: str, **__: Any) -> Any:
+        data = "absent" if self.adoption is not None else "cluster"
+        version, managed = self.versions.get(host, 18), "" if self.adoption is not None else 1
+        values = {"data": data, "version": version, "free": 9000, "managed": managed}
+        lines = [f"{name}={value}" for name, value in values.items()]
+        return DataDirectory().process([*lines, "restoring=", "dynamic="])
+
+    def RestoreProgress(self, host: str, data_dir: str, **__: Any) -> dict[str, Any]:
+        state = "in production" if host == self.primary else "in archive recovery"
+        paths = [data_dir, *self.moved.get(host, ())]
+        return {
+            "plan": self.plans.get(host, {}), "mark": self.marks.get(host, ""),
+            "patroni": "inactive" if host in self.stopped else "active", "free_mib": 9000,
+            "directories": dict.fromkeys(paths, {"system": "7", "state": state, "timeline": 1}),  # noqa: RUF024
+            "immovable": "",
+        }  # fmt: skip
+
+    def FilesAndUnits(self, host: str, units: list[str], **__: Any) -> ComponentState:
+        """Return no files, so that each is written, and units that run."""
+
+        def state(unit: str) -> UnitState:
+            is_stopped = unit == "patroni.service" and host in self.stopped
+            active = "inactive" if is_stopped else "active"
+            return UnitState(load="loaded", active=active, enabled="enabled", started=0)
+
+        return ComponentState(paths={}, units={unit: state(unit) for unit in units})
+
+    def MatchingPaths(self, host: str, patterns: list[str], managed: list[str]) -> list[str]:
+        is_replica, paths = host != self.primary, (*patterns, *managed)
+        return [p for p in paths if "*" not in p and (is_replica or "standby.signal" not in p)]
+
+    def InstalledPackages(self, _: str, **__: Any) -> dict[str, str]:
+        return {"pgbackrest": "99", "patroni": "99"}
+
+    def AvailablePackages(self, _: str, names: list[str], **__: Any) -> dict[str, str]:
+        return dict.fromkeys(names, "99")
+
+    def PackageUpdates(self, _: str, **__: Any) -> list[Update]:
+        return [Update(package, "99", "99.1") for package in self.updates]
+
+    def OutdatedServices(self, host: str) -> list[str]:
+        return self.outdated.get(host, [])
+
+    def OldestTransaction(self, _: str, **__: Any) -> None:
+        return None
+
+    def MissingLibraries(self, _: str, **__: Any) -> list[str]:
+        return []
+
+    def UpgradableServer(self, _: str, **__: Any) -> dict[str, Any]:
+        return {"system": "7", "parameters": [], "planner": [], "idle_slots": [], "prepared": 0}
+
+    def UpgradeReport(self, _: str, **__: Any) -> major_report.Report:
+        return major_report.parse(fact_values.REPORT)
+
+    def CostlyStatements(self, _: str, **__: Any) -> list[Any]:
+        return []
+
+    ChangedRows = CostlyStatements
+
+    def MajorProgress(self, host: str, **__: Any) -> Progress:
+        state, version = self.upgrade.get(host), self.versions.get(host, 18)
+        return Progress(
+            PLAN if state else None, state or "", False, state == "waiting",
+            host not in self.stopped, version,
+        )  # fmt: skip
+
+    def HostBeforeAdoption(self, host: str) -> Any:
+        old = adoption.running() if host == self.primary else adoption.bare()
+        return {**old, "release": "debian bookworm", "flags": (self.adoption or {}).get(host, [])}
+
+    def BothSites(self, _: str) -> Sites | None:
+        def site(is_writing: bool, leader: str) -> protocol.Site:
+            role = "primary" if is_writing else "standby_leader"
+            config = {"ttl": 20} if is_writing else {"standby_cluster": {"host": "far"}}
+            return protocol.Site(config, (protocol.Member(leader, role, True, 1),))
+
+        is_writing = self.site == "writes"
+        other = protocol.Site() if self.site == "alone" else site(not is_writing, "far")
+        return Sites(site(is_writing, PREFIX + self.primary), other, Lag()) if self.site else None
+
+    # --- commands -----------------------------------------------------------------------------
+
+    def run(self, host: str, command: str, stdin: str) -> None:
+        """Change the state as a command would."""
+        self._restore(host, command, stdin)
+        if request := re.search(r'/switchover"(?s:.*)candidate\W+fake/(\w+)', stdin):
+            self.primary = request[1]
+        elif "patronictl" in command and " failover " in command:
+            self.primary = host
+        elif re.search(r"pgha-site (request|promote)", command):
+            self.site = "writes"
+        elif removed := re.search(r"member remove (\w+)", command):
+            self.etcd.remove(removed[1])
+        elif "--unit pgha-install-updates" in command:
+            self.outdated[host] = ["patroni"] * ("patroni" in self.updates and host in NODES)
+        elif "systemctl start pgha-upgrade" in command:
+            self.upgrade[host] = "waiting"
+        elif "pgha-upgrade/pools" in command:
+            self.upgrade = dict.fromkeys(NODES, "started") | {"node3": "kept"}
+            self.versions, self.stopped = {"node1": 19, "node2": 19}, ["node3"]
+        elif "echo finished" in command:
+            self.upgrade[host] = "finished"
+        elif "rm -rf /var/lib/pgha-upgrade " in command:
+            self.upgrade.pop(host, None)
+        elif "systemctl disable --now patroni" in command:
+            self.stopped.append(host)
+            self.primary = "" if host == self.primary else self.primary
+        elif "systemctl enable --now patroni" in command:
+            self.stopped = [name for name in self.stopped if name != host]
+            self.primary = self.primary or host
+
+    def _restore(self, host: str, command: str, stdin: str) -> None:
+        if ".restore/plan.pgha-new" in command:
+            self.plans[host] = json.loads(stdin)
+        elif step := re.search(r"start --no-block pgha-restore@(\w+)", command):
+            self.marks[host] = {"recover": "reached", "promote": "promoted"}[step[1]]
+        elif old := re.search(r"mv -T /data/pgdata (\S+\.before-\w+)", command):
+            self.moved[host] = [old[1]]
+
+
+def install(description: str) -> None:
+    """Let this process use a simulation, whose state is given as JSON."""
+    simulation = Simulation(**json.loads(description))
+    _answer_facts(simulation)
+    execute, now, skipped = FakeConnector.run_shell_command, time.monotonic, [0.0]
+
+    def run_command(self: FakeConnector, command: Any, *more: Any, **options: Any) -> Any:
+        name = self.host.name.removeprefix(PREFIX)
+        if self.host.executing_op_hash:
+            simulation.run(name, str(command), str(options.get("_stdin") or ""))
+        return execute(self, command, *more, **options)
+
+    def connect(self: FakeConnector) -> None:
+        if self.host.name.removeprefix(PREFIX) in simulation.down:
+            raise ConnectError("no route to host")
+
+    def sleep(seconds: float) -> None:
+        skipped[0] += seconds
+        gevent.sleep(0)
+
+    FakeConnector.run_shell_command, FakeConnector.connect = run_command, connect  # type: ignore[method-assign,assignment]
+    time.sleep, time.monotonic = sleep, lambda: now() + skipped[0]  # type: ignore[assignment]
+    other_site.linked = _with_other_site  # type: ignore[assignment]
+    checks.CHECKS = ()  # type: ignore[assignment]
+
+
+def _with_other_site(cluster: Cluster, _: object) -> Cluster:
+    """Return a cluster whose other site, if it has one, needs no folder."""
+    return replace(cluster, other=cluster) if cluster.general.other_folder else cluster
+
+
+def _answer_facts(simulation: Simulation) -> None:
+    read = Host.get_fact
+
+    def get_fact(self: Host, fact: Any, **arguments: Any) -> Any:
+        name = self.name.removeprefix(PREFIX)
+        if name in simulation.down:
+            raise ConnectError("no route to host")
+        if fact is Together:
+            return [get_fact(self, each, **given) for each, given in arguments["requests"]]
+        if method := getattr(simulation, fact.__name__, None):
+            return method(name, **{key: arguments[key] for key in arguments if key[0] != "_"})
+        return read(self, fact, **arguments)
+
+    Host.get_fact = get_fact  # type: ignore[method-assign,assignment]
