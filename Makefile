@@ -162,7 +162,7 @@ bench-upgrade: .venv/ready  ## measure upgrades with 1 and 10 GB of data, for do
 
 reference: .venv/ready  ## write the pages of settings, checks, alerts and systems from the code
 	$(BIN)/python -m pgha.settings.reference
-	$(BIN)/python -m pgha.platforms_page
+	$(BIN)/python -m pgha.systems.platforms_page
 	$(BIN)/python -m tests.reference
 
 screenshots: .venv/ready  ## take the pictures of the live page, after `make demo`

@@ -12,6 +12,7 @@ from pyinfra.api.exceptions import PyinfraError
 
 import facts
 from operations import run
+from pgha import PROJECT
 
 # Some of what we use is not pyinfra's public API, so test a newer release before allowing it.
 config.REQUIRE_PYINFRA_VERSION = ">=3.10,<3.11"
@@ -26,7 +27,7 @@ Hub.NOT_ERROR = (*Hub.NOT_ERROR, PyinfraError)
 
 # For each operation, pyinfra asks Python which modules its callers are in. A script is in none, so
 # Python would search all modules each time: a quarter of the processor time of a run.
-for path in (run.PROJECT / "verify.py", Path(run.DEPLOY), *run.PROJECT.glob("day2/*.py")):
+for path in (PROJECT / "verify.py", Path(run.DEPLOY), *PROJECT.glob("day2/*.py")):
     sys.modules[path.name] = ModuleType(path.name)
     sys.modules[path.name].__file__ = str(path)
 
@@ -45,7 +46,7 @@ if context := click.get_current_context(silent=True):
     _create_known_hosts()
     run.start(context.params, context.obj)
     if "day2/remove.py" in run.scripts():
-        from operations.leaving import connections
+        from operations.procedures.leaving import connections
 
         connections.watch()
     context.call_on_close(run.finish)

@@ -9,90 +9,12 @@ stays where it is. If a run is interrupted, the same command continues it. day2/
 returns to the old service.
 """
 
-from pyinfra import host
+from operations import run
+from operations.procedures import adopt
+from operations.procedures.adopt import planning
 
-from operations import (
-    etcd,
-    firewall,
-    haproxy,
-    keepalived,
-    packages,
-    pgbackrest,
-    pgbouncer,
-    postgresql,
-    run,
-    ssh_trust,
-    system,
-)
-from operations.patroni import members, parameters, takeover
-from operations.patroni.takeover import Adoption
-from operations.preflight import adoption
-from operations.secrets import save_secrets
-from operations.tls import certificates
-from pgha.cluster import Node
-from pgha.secrets import Secrets
-
-
-def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:
-    """Do everything that the old service does not notice."""
-    save_secrets(node, secrets)
-    run.barrier("save the old setup")
-    takeover.install_script(node, part)
-    if part.role == "primary":
-        takeover.step(title="Create Patroni's roles, and pause the old one", argument="begin")
-    takeover.step(title="Set the old files aside", argument="set-aside")
-    run.barrier("packages")
-    packages.deploy(node)
-    run.barrier("system")
-    system.deploy(node)
-    if "firewalld" in part.old["active"]:  # a new firewall could lock the old clients out
-        firewall.configure(node=node)
-    run.barrier("ssh_trust")
-    if node.uses_pgbackrest:
-        ssh_trust.deploy(node)
-    run.barrier("certificates")
-    certificates.issue(node=node, secrets=secrets, renew=False)
-    run.barrier("pgbackrest")
-    if node.uses_pgbackrest:
-        pgbackrest.configure(node, secrets)
-    run.barrier("etcd")
-    if node.is_etcd:
-        etcd.deploy(node, secrets)
-    if node.is_postgres:
-        parameters.test(node=node)
-
-
-def take_over(node: Node, secrets: Secrets, part: Adoption) -> None:
-    """Restart the primary before any other member starts, so that no other one can lead."""
-    run.barrier("restart the primary")
-    if part.role == "primary":
-        takeover.restart(node=node, secrets=secrets)
-    run.barrier("haproxy")
-    if node.is_haproxy:  # an old HAProxy cannot check the new Patroni
-        haproxy.deploy(node)
-        keepalived.deploy(node)
-    run.barrier("open the primary")
-    if part.role == "primary":
-        members.wait_healthy(node=node)
-        pgbouncer.grant_auth_query(node=node)
-        postgresql.set_system_passwords(node=node, secrets=secrets, has_replicas=False)
-        takeover.step(title="Allow replicas", argument="replicated")
-    run.barrier("pgbouncer")
-    if node.is_haproxy:
-        pgbouncer.deploy(node)
-    run.barrier("restart the replicas")
-    for member in host.loop(list(node.cluster.postgres_members)):
-        if member.name == node.name and part.role == "replica":
-            takeover.restart(node=node, secrets=secrets)
-            members.wait_healthy(node=node)
-    run.barrier("end the adoption")
-    if node.is_repository:
-        takeover.renew_backup(node=node)
-    takeover.step(title="Allow deploys", argument="done")
-
-
-node, secrets, part = adoption.check()
+node, secrets, part = planning.check()
 
 if not (run.is_preview() or part.is_complete):
-    prepare(node, secrets, part)
-    take_over(node, secrets, part)
+    adopt.prepare(node, secrets, part)
+    adopt.take_over(node, secrets, part)

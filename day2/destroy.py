@@ -9,7 +9,7 @@ The backups stay unless both options say otherwise. Leave out lost hosts with --
 interrupted, the same command continues it.
 """
 
-from operations.leaving import destroy
+from operations.procedures.leaving import destroy
 
 node = destroy.check()
 

@@ -11,8 +11,9 @@ by the drill, which ends when every member is healthy. The report is drill-<clus
 and .json for programs.
 """
 
-from operations import drill, preflight, run, status
+from operations import preflight, run, status
 from operations.preflight.confirm import require_confirmation
+from operations.procedures import drill
 
 node, secrets = preflight.check_running("the drill's clients need the application's password")
 faults = drill.selected_faults(run.options().fault)

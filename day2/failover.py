@@ -7,8 +7,9 @@ Without a candidate, the replica with the most WAL becomes the primary. This ref
 there is a primary. It says what can be lost, and asks for the cluster's name.
 """
 
-from operations import failover, preflight, run, status
+from operations import preflight, run, status
 from operations.preflight.confirm import require_confirmation
+from operations.procedures import failover
 
 node, _ = preflight.check_running("a failover changes the cluster")
 candidate = run.options().candidate

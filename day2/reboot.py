@@ -5,8 +5,9 @@
 It refuses to start unless the cluster is healthy.
 """
 
-from operations import preflight, status, upgrade
-from operations.upgrade import planning
+from operations import preflight, status
+from operations.procedures import upgrade
+from operations.procedures.upgrade import planning
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 

@@ -11,7 +11,7 @@ run is interrupted, the same command continues it.
 from pyinfra import local
 
 from operations import run
-from operations.leaving import remove
+from operations.procedures.leaving import remove
 
 node, secrets, plan = remove.check()
 

@@ -13,7 +13,7 @@ missing (INSERT … SELECT), then drop the schema.
 
 from operations import preflight
 from operations.preflight import lock
-from operations.restore import recover, tables
+from operations.procedures.restore import recover, tables
 from operations.secrets import require_secrets
 
 node = preflight.node()

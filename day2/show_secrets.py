@@ -15,11 +15,11 @@ from pyinfra import inventory, logger
 from operations import run
 from operations.secrets import require_secrets, secrets_source
 from operations.util.errors import report_errors
-from pgha import secret_store
+from pgha.secrets import store
 
 secrets = require_secrets("there is nothing to show")
 if run.first_of(inventory):
     with report_errors():
-        text = secret_store.text(secrets, run.options().secret)
+        text = store.text(secrets, run.options().secret)
     logger.warning(f"printing secrets from {secrets_source().name} on stdout")
     click.echo(text, nl=False)

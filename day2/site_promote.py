@@ -8,8 +8,8 @@ hosts nor the folder of the other site, which follows when it returns.
 """
 
 from operations import haproxy, preflight, run, status
-from operations.patroni import site_roles
 from operations.preflight.confirm import require_confirmation
+from operations.procedures import site_roles
 
 node, secrets = preflight.check_running("the check of the writes needs a password")
 

@@ -6,7 +6,7 @@ Sessions end at both sites. If this run is interrupted, the sites complete the c
 """
 
 from operations import haproxy, preflight, run, status
-from operations.patroni import site_roles
+from operations.procedures import site_roles
 
 node, secrets = preflight.check_running("the check of the writes needs a password")
 site_roles.require_switch(node)

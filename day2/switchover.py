@@ -9,7 +9,8 @@ sessions of the pooled port for some seconds, so that their clients see no error
 the new primary.
 """
 
-from operations import preflight, run, status, switchover
+from operations import preflight, run, status
+from operations.procedures import switchover
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 

@@ -9,8 +9,9 @@ it. It refuses to start unless the cluster is healthy. If a run is interrupted, 
 continues it.
 """
 
-from operations import checks, preflight, run, status, upgrade
-from operations.upgrade import planning
+from operations import checks, preflight, run, status
+from operations.procedures import upgrade
+from operations.procedures.upgrade import planning
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 steps = planning.plan_upgrade(node)

@@ -5,8 +5,8 @@
 If a run is interrupted, the same command continues it.
 """
 
-from operations.upgrade import major
-from operations.upgrade.major import planning
+from operations.procedures.upgrade import major
+from operations.procedures.upgrade.major import planning
 
 node, secrets = planning.check()
 

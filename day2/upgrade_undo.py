@@ -7,8 +7,8 @@ It says first which writes these are. Exclude a lost member with --exclude. If a
 the same command continues it.
 """
 
-from operations.upgrade import major
-from operations.upgrade.major import planning
+from operations.procedures.upgrade import major
+from operations.procedures.upgrade.major import planning
 
 node, secrets = planning.check()
 

@@ -10,9 +10,9 @@ from typing_extensions import override
 from facts import Fact
 from facts.each_database import OPTIONS
 from facts.postgresql import Query
-from pgha.logs import Cause
-from pgha.privileges import Grant
-from pgha.server_state import ServerState
+from pgha.databases.privileges import Grant
+from pgha.databases.server_state import ServerState
+from pgha.systems.logs import Cause
 
 # One psql session reads all databases. Verifiers stay on the host: their salt and hash are enough
 # to compare them with a password.

@@ -11,7 +11,7 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.as_owner import AS_OWNER
-from pgha.record import FILE
+from pgha.deploy.record import FILE
 
 # The host masks secrets before their text can reach a log: values whose key names a secret, and all
 # lines of a private key. In JSON, a private key is one line and is masked up to its end.
@@ -163,7 +163,7 @@ class FilesAndUnits(StateFact):
 
 
 class KnownFilesAndUnits(StateFact):
-    """Return the state of the paths and units that this host's record lists: see pgha/record.py."""
+    """Return the state of the paths and units that this host's record lists."""
 
     @override
     def command(self, show: bool = False) -> StringCommand:

@@ -13,7 +13,7 @@ from facts import Fact
 from facts.as_owner import AS_OWNER
 from facts.foreign import HEADER
 from facts.packages import Family
-from pgha.footprint import ACCOUNTS, FILE, KEPT_USER, Footprint
+from pgha.deploy.footprint import ACCOUNTS, FILE, KEPT_USER, Footprint
 
 # The command with which deploys install packages (operations/packages/apt.py), in apt's log.
 INSTALL = "^Commandline: apt-get -q -o DPkg::Lock::Timeout=600 .* --no-install-recommends "

@@ -6,7 +6,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.early_failover.status import BLOCKED, UNIT
+from pgha.agents.early_failover.status import BLOCKED, UNIT
 
 CONFIRMING = (
     "SELECT host(client_addr), application_name FROM pg_stat_replication"

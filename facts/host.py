@@ -10,8 +10,8 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.as_owner import AS_OWNER
-from pgha.major import WORK
-from pgha.sizing import Hardware
+from pgha.procedures.upgrade.major import WORK
+from pgha.systems.sizing import Hardware
 
 TIME_SERVICES = "systemd-timesyncd ntpsec ntp ntpd openntpd ptp4l phc2sys"
 

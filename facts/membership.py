@@ -8,8 +8,8 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.postgresql import Query
-from pgha.access import OTHER_SITE
-from pgha.membership import Member
+from pgha.deploy.membership import ListedHost
+from pgha.postgres.access import OTHER_SITE
 from pgha.tls import DIRECTORY
 
 # The hosts of an unfinished removal. The other files no longer name them by its end.
@@ -22,7 +22,7 @@ SERVER = r"^ +server ([^ ]+) ([0-9.]+):[0-9]+ check"
 NOTE = r"^leaving ([^ ]+) ([0-9.]+)"
 
 
-class ConfiguredHosts(Fact[list[Member]]):
+class ConfiguredHosts(Fact[list[ListedHost]]):
     """Return the other hosts that the files of this host name.
 
     A database host has the HAProxy hosts, and an HAProxy host has the database hosts. Hosts of an
@@ -37,7 +37,7 @@ class ConfiguredHosts(Fact[list[Member]]):
         return StringCommand(f"grep -hsv '{OTHER_SITE}' {FILES} | grep -oE {patterns}; echo end")
 
     @override
-    def process(self, output: list[str]) -> list[Member]:
+    def process(self, output: list[str]) -> list[ListedHost]:
         text = "\n".join(output)
         names = re.findall(r"OU=pgbouncer@(.+)", text)
         pairs = {
@@ -45,7 +45,7 @@ class ConfiguredHosts(Fact[list[Member]]):
             "postgres": re.findall(SERVER, text, re.MULTILINE),
             "leaving": re.findall(NOTE, text, re.MULTILINE),
         }
-        members = (Member(group, *pair) for group, hosts in pairs.items() for pair in hosts)
+        members = (ListedHost(group, *pair) for group, hosts in pairs.items() for pair in hosts)
         return [*dict.fromkeys(members)]
 
 

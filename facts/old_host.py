@@ -10,7 +10,7 @@ from pyinfra.api import StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.takeover import DIRECTORY, Member, OldHost
+from pgha.procedures.adopt import DIRECTORY, OldHost, OldMember
 
 # Commands and connection strings can contain passwords, so their values stay on the host.
 QUERY = r"""
@@ -122,7 +122,7 @@ class HostBeforeAdoption(Fact[OldHost | None]):
             socket="".join(values["socket"]),
             server=json.loads(values["server"][0]) if values["server"] else None,
             patronictl=values["patronictl"],
-            members=[Member(address=a, name=n, state=s) for a, n, s in members] or None,
+            members=[OldMember(address=a, name=n, state=s) for a, n, s in members] or None,
             is_paused=bool(values["paused"]),
         )
 

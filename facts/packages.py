@@ -7,8 +7,8 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.upgrades import Update
-from pgha.versions import numbers
+from pgha.procedures.upgrade.minor import Update
+from pgha.systems.versions import numbers
 
 Family = Literal["debian", "el"]
 

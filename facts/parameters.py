@@ -9,8 +9,8 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.host import MEMORY
-from pgha.logs import Cause, last_cause
-from pgha.requirements import HostMemory
+from pgha.postgres.requirements import HostMemory
+from pgha.systems.logs import Cause, last_cause
 
 # The instance shares nothing with the cluster. Its memory is compared with the host's instead of
 # allocated, because the real instance is running, too.

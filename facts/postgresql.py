@@ -13,7 +13,7 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.each_database import EachDatabase
-from pgha.requirements import DataNeeds
+from pgha.postgres.requirements import DataNeeds
 from pgha.tls import CA_FILE
 
 T = TypeVar("T")

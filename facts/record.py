@@ -6,7 +6,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.record import FILE, Record, parse
+from pgha.deploy.record import FILE, Record, parse
 
 # The lines of patroni.yml that the record needs, with the section that they are in. No secrets.
 PATRONI_LINES = (

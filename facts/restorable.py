@@ -10,7 +10,7 @@ from typing_extensions import override
 
 from facts.archive import pgbackrest
 from facts.pgbackrest import NO_BACKUP, NO_STANZA, OK, PgbackrestFact
-from pgha.pitr import Archive, Backup
+from pgha.procedures.restore.pitr import Archive, Backup
 from pgha.wal import parse_lsn
 
 HISTORY = re.compile(r"history ([0-9A-F]{8})\.history")

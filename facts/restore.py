@@ -41,7 +41,7 @@ class DataDir(TypedDict):
     timeline: int
 
 
-class Progress(TypedDict):
+class RestoreState(TypedDict):
     """The progress of a restore on a database host.
 
     - plan: the `RestorePlan` as a dictionary, or {}
@@ -61,7 +61,7 @@ class Progress(TypedDict):
     immovable: str
 
 
-class RestoreProgress(Fact[Progress | None]):
+class RestoreProgress(Fact[RestoreState | None]):
     @override
     def command(self, data_dir: str, bin_dir: str) -> StringCommand:
         script = SCRIPT.format(
@@ -72,11 +72,11 @@ class RestoreProgress(Fact[Progress | None]):
         return StringCommand(AS_OWNER + script)
 
     @override
-    def process(self, output: list[str]) -> Progress | None:
+    def process(self, output: list[str]) -> RestoreState | None:
         if output[-1] != "end":
             return None
         values = dict(line.partition(" ")[::2] for line in output if not line.startswith("dir "))
-        return Progress(
+        return RestoreState(
             plan=json.loads(values["plan"] or "{}"),
             mark=values["mark"],
             patroni=values["patroni"],

@@ -7,7 +7,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.logs import Cause, last_cause
+from pgha.systems.logs import Cause, last_cause
 
 LOG_SECONDS = 15
 

@@ -6,8 +6,8 @@ from typing import Any, NamedTuple
 from typing_extensions import override
 
 from facts import Fact
-from pgha.site_guard.lag import Lag
-from pgha.site_guard.protocol import Member, Site
+from pgha.agents.site_guard.lag import Lag
+from pgha.agents.site_guard.protocol import Member, Site
 
 PROGRAM = "/usr/local/bin/pgha-site"
 

@@ -11,9 +11,9 @@ from facts import Fact
 from facts.as_owner import AS_OWNER
 from facts.each_database import EachDatabase
 from facts.postgresql import Query
-from pgha import major_report
-from pgha.major import UNIT, WORK, MajorPlan, Progress
-from pgha.major_report import Report
+from pgha.procedures.upgrade import trial_report
+from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeState
+from pgha.procedures.upgrade.trial_report import Report
 
 
 class Transaction(TypedDict):
@@ -37,7 +37,7 @@ SELECT coalesce((
 """
 
 
-class Server(TypedDict):
+class ServerToUpgrade(TypedDict):
     """What a major upgrade has to know of the primary.
 
     + parameters: the names of those that its files set
@@ -53,7 +53,7 @@ class Server(TypedDict):
     prepared: int
 
 
-class UpgradableServer(Query[Server | None]):
+class UpgradableServer(Query[ServerToUpgrade | None]):
     query = """
 SELECT json_build_object(
     'system', (SELECT system_identifier::text FROM pg_control_system()),
@@ -130,15 +130,15 @@ fi
 """.strip()
 
 
-class MajorProgress(Fact[Progress | None]):
+class MajorProgress(Fact[UpgradeState | None]):
     @override
     def command(self, data_dir: str) -> StringCommand:
         return StringCommand(f"{AS_OWNER}data={shlex.quote(data_dir)}; {_PROGRESS}")
 
     @override
-    def process(self, output: list[str]) -> Progress:
+    def process(self, output: list[str]) -> UpgradeState:
         values = dict(line.partition(" ")[::2] for line in output)
-        return Progress(
+        return UpgradeState(
             plan=MajorPlan(**json.loads(values["plan"])) if values["plan"] else None,
             state=values["state"],
             is_undo=values["undo"] != "",
@@ -158,4 +158,4 @@ class UpgradeReport(Fact[Report | None]):
 
     @override
     def process(self, output: list[str]) -> Report:
-        return major_report.parse(output)
+        return trial_report.parse(output)

@@ -15,8 +15,8 @@ from pgha.cluster import Node
 from pgha.hosts import Host, unique
 from pgha.metrics import PORTS
 from pgha.secrets import Secrets
+from pgha.systems.versions import Feature
 from pgha.tls import CA_FILE, ServiceIdentity
-from pgha.versions import Feature
 
 UNIT = "haproxy.service"
 CONFIG, LOST_PRIMARY = "/etc/haproxy/haproxy.cfg", "/etc/haproxy/pgha-lost-primary.lua"

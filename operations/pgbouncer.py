@@ -14,11 +14,11 @@ from operations.util.errors import refuse_or_skip
 from operations.util.files import File
 from operations.util.reading import read
 from operations.util.screen import say
-from pgha import pools
 from pgha.cluster import Node
+from pgha.postgres import pools
 from pgha.settings.databases import READS
+from pgha.systems.versions import Feature
 from pgha.tls import ServiceIdentity
-from pgha.versions import Feature
 
 UNIT, USER = "pgbouncer.service", "pgbouncer"
 UNITS = "/etc/systemd/system"

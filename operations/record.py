@@ -1,4 +1,4 @@
-"""Record on each host what a run has applied to it. See pgha/record.py."""
+"""Record on each host what a run has applied to it. See pgha/deploy/record.py."""
 
 from dataclasses import replace
 
@@ -7,9 +7,9 @@ from pyinfra import host
 from operations import Commands, operation, run
 from operations.util import files
 from operations.util.files import File
-from pgha import record
 from pgha.cluster import Node
-from pgha.record import Record
+from pgha.deploy import record
+from pgha.deploy.record import Record
 from pgha.secrets import Secrets
 
 NAME = "Record the applied settings"

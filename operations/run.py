@@ -20,15 +20,15 @@ from operations import operation
 from operations.util import connection, inventories, other_site
 from operations.util.errors import report_errors
 from operations.util.screen import Screen, current, in_own_terms, terminal
-from pgha import user_files
+from pgha import PROJECT
 from pgha.cluster import GROUPS, Cluster
 from pgha.errors import ClusterError
 from pgha.hosts import Host
-from pgha.names import check_data_names
+from pgha.inventory import user_files
+from pgha.inventory.names import check_data_names
+from pgha.inventory.validation import read_options
 from pgha.settings.options import Options
-from pgha.validation import read_options
 
-PROJECT = Path(__file__).resolve().parents[1]
 DEPLOY = str(PROJECT / "deploy.py")
 
 # The phases in their order, and the groups whose hosts take part in each.

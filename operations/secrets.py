@@ -12,13 +12,13 @@ from operations.util import other_site
 from operations.util.errors import report_errors
 from operations.util.run_state import once
 from operations.util.screen import say
-from pgha import ca_rotation, secret_store, sites
 from pgha import secrets as secret_values
+from pgha import sites
 from pgha.cluster import Node
+from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.record import Record
-from pgha.secret_store import Source
-from pgha.secrets import Secrets
+from pgha.secrets import Secrets, ca_rotation, store
+from pgha.secrets.store import Source
 from pgha.tls import CertificateAuthority, client_certificate, new_ca, utc_now
 
 SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
@@ -29,7 +29,7 @@ SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
 def secrets_source() -> Source:
     """Return the file or command with the secrets, as the environment or the settings say."""
     settings = {name: host.data.get(name) for name in ("secrets_command", "secrets_file")}
-    return secret_store.source(os.environ, settings, run.inventory_directory())
+    return store.source(os.environ, settings, run.inventory_directory())
 
 
 @cache
@@ -55,13 +55,13 @@ def load_secrets() -> Secrets:
     if secrets_are_new():
         new = secret_values.generate(_new_ca(), run.cluster().password_roles)
         return _with_shared_passwords(new)
-    return secret_store.read(secrets_source())
+    return store.read(secrets_source())
 
 
 @once
 @report_errors()
 def secrets_to_deploy() -> list[Secrets]:
-    """Return the secrets that this run deploys, one after the other: see pgha/secrets.py.
+    """Return the secrets that this run deploys, one after the other: see pgha/secrets/__init__.py.
 
     If they come from `secrets_command`, this run cannot change them. It deploys what the command
     prints now.
@@ -149,7 +149,7 @@ def save_secrets(node: Node, secrets: Secrets) -> None:
 def create_file() -> Commands:
     """Write new secrets to the secrets file; `--dry` writes none."""
     path = secrets_source().path
-    yield FunctionCommand(secret_store.create, (load_secrets(), path), {})
+    yield FunctionCommand(store.create, (load_secrets(), path), {})
     say(f"the secrets are in {path}: keep a copy in a safe place")
 
 
@@ -157,7 +157,7 @@ def create_file() -> Commands:
 def create_file_of_second_site(other: other_site.Folder) -> Commands:
     """Write the secrets that the second site will use, since this one has to trust its CA."""
     new = sites.with_shared_passwords(other.cluster, other.secrets, secrets_to_deploy()[0])
-    yield FunctionCommand(secret_store.create, (new, other.source.path), {})
+    yield FunctionCommand(store.create, (new, other.source.path), {})
     say(f"the secrets of the second site are in {other.source.path}: keep a copy in a safe place")
 
 
@@ -178,7 +178,7 @@ def replace_file(node: Node, old: Secrets, new: Secrets) -> Commands:
             "Repair that host, then run this again to continue the rotation.",
         )
     path = secrets_source().path
-    yield FunctionCommand(secret_store.replace, (old, new, path), {})
+    yield FunctionCommand(store.replace, (old, new, path), {})
     say(f"{path} has the new secrets: if this run is interrupted, run it again or deploy")
 
 
@@ -195,8 +195,8 @@ def write_client_certificate(secrets: Secrets) -> Commands:
     def write() -> None:
         days = cluster.tls.certificate_days
         key, certificate = client_certificate(secrets.ca, role, days, utc_now())
-        secret_store.write_private(Path(f"{role}.key"), key)
-        secret_store.write_private(Path(f"{role}.crt"), certificate)
+        store.write_private(Path(f"{role}.key"), key)
+        store.write_private(Path(f"{role}.crt"), certificate)
 
     yield FunctionCommand(write, (), {})
     say(f"created {role}.key and {role}.crt")

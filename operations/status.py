@@ -8,17 +8,20 @@ from pyinfra import host, inventory, state
 
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
-from operations import failover, operation, record, run
-from operations.patroni.site_roles import read_sites
+from operations import operation, record, run
+from operations.patroni import early_failover
+from operations.patroni.site import read_sites
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
 from operations.util.reading import read
 from operations.util.screen import operation_name
-from pgha import ca_rotation, site_report
 from pgha.cluster import Cluster, Node
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
 from pgha.safety import leader
+from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
+from pgha.sites import site_report
+from pgha.text import sentence, table
 from pgha.wal import format_size
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
@@ -82,7 +85,7 @@ def what_is_missing(cluster: Cluster) -> list[str]:
     if member.is_repository and len(cluster.pgbackrest.all_repositories) == 1:
         rows.append(("no backup elsewhere", f"if {member.name} is lost, so are all backups"))
     hint = '  See "Start with one host" in docs/growing.md.'
-    return ["", "This cluster is not highly available", *_table(rows), hint]
+    return ["", "This cluster is not highly available", *table(rows), hint]
 
 
 def _next_step() -> list[str]:
@@ -145,9 +148,9 @@ def _members(node: Node) -> list[str]:
             lag = "" if role == "Leader" else lag
         state_ = member.state if member else "unknown"
         rows.append((name, cluster.host(name).address, role, state_, timeline, lag))
-    lines = _table(rows)
-    if cluster.has_gate and not leader(reported) and (reason := failover.obstacle(node)):
-        lines += ["", failover.sentence(reason), f"  {failover.BLOCKED_HINT}"]
+    lines = table(rows)
+    if cluster.has_gate and not leader(reported) and (reason := early_failover.obstacle(node)):
+        lines += ["", sentence(reason), f"  {early_failover.BLOCKED_HINT}"]
     if pending := [member.name for member in members.values() if member.pending_restart]:
         lines += ["", f"Pending: the next deploy restarts PostgreSQL on {', '.join(pending)}"]
     return lines
@@ -161,12 +164,7 @@ def _sites(cluster: Cluster) -> list[str]:
     rows = [*zip(site_report.names(cluster), map(site_report.role, found[:2]), strict=True)]
     if found.own.follows or found.other.follows:
         rows.append(("lag", site_report.lag_text(found.lag)))
-    return ["", "Sites", *_table(rows)]
-
-
-def _table(rows: Sequence[Sequence[str]]) -> list[str]:
-    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    return ["", "Sites", *table(rows)]
 
 
 def _endpoints(cluster: Cluster) -> list[str]:
@@ -185,7 +183,7 @@ def _endpoints(cluster: Cluster) -> list[str]:
         )
     ]
     return [
-        *_table(rows),
+        *table(rows),
         f"  password     the entry {cluster.app.role} in {secrets_source().name}",
         f"  sslrootcert  copy {cluster.server_ca_file} from any host",
         *(f"  live page    {_live_page(cluster, host_)}" for host_ in cluster.group("monitoring")),

@@ -10,13 +10,14 @@ import click
 
 from facts import MARKING_SHELL
 from facts.old_host import HostBeforeAdoption
+from operations import sessions
 from operations.util import files
 from pgha.errors import ClusterError
 from pgha.inventory import is_host_address
-from pgha.takeover import OldHost, refusals
-from pgha.takeover.settings import settings
-from pgha_cli import new, sessions
-from pgha_cli.literals import wrapped
+from pgha.procedures.adopt import OldHost, refusals
+from pgha.procedures.adopt.settings import settings
+from pgha.settings.literals import wrapped
+from pgha_cli import new
 
 
 def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: bool) -> list[Path]:

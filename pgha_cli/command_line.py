@@ -8,7 +8,7 @@ from typing import Any, Literal, get_args, get_origin
 import click
 from typing_extensions import override
 
-from pgha import record
+from pgha.deploy import record
 from pgha.errors import ClusterError
 from pgha.settings.options import Options
 from pgha_cli import folder

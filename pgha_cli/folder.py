@@ -3,8 +3,8 @@
 import os
 from pathlib import Path
 
-from pgha import user_files
 from pgha.errors import ClusterError
+from pgha.inventory import user_files
 
 VARIABLE = "PGHA_CLUSTER"
 

@@ -10,8 +10,9 @@ from pathlib import Path
 
 import tests.reference
 from operations.checks import CHECKS
-from pgha import platforms_page, record
+from pgha.deploy import record
 from pgha.settings import reference
+from pgha.systems import platforms_page
 from tests.support.alerts import ALERTS
 from tests.support.clusters import ROOT
 

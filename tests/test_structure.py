@@ -12,13 +12,7 @@ from tests.support.clusters import ROOT
 # Each floor may import from itself and from the floors below it.
 FLOORS = ("pgha", "facts", "chaos", "operations", "scripts")
 # These know the components, which must not know them: their packages would import each other.
-ABOVE_COMPONENTS = (
-    "operations.checks",
-    "operations.leaving",
-    "operations.restore",
-    "operations.preflight",
-    "operations.upgrade",
-)
+ABOVE_COMPONENTS = ("operations.checks", "operations.preflight", "operations.procedures")
 MAX_LINES, MAX_FUNCTION_LINES = 500, 50
 
 FILES = [

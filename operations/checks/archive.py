@@ -14,7 +14,7 @@ from operations.postgresql import switch_wal
 from operations.util.reading import read, read_if_up
 from pgha import wal
 from pgha.cluster import Cluster, Node
-from pgha.pitr import Archive
+from pgha.procedures.restore.pitr import Archive
 from pgha.secrets import Secrets
 
 # A segment usually arrives within a second; an asynchronous archiver that lags gets a minute.

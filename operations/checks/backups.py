@@ -17,8 +17,8 @@ from operations.util import units
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.logs import last_cause
 from pgha.secrets import Secrets
+from pgha.systems.logs import last_cause
 
 Facts = tuple[Repository | None, Mapping[str, UnitState] | None, float, Mapping[str, str]]
 Results = Mapping[str, ScheduledCheckResult]

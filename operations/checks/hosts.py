@@ -15,10 +15,10 @@ from operations.pgbackrest.repositories import local_directories
 from operations.util import selinux
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
+from pgha.procedures.upgrade.minor import Update, own_packages
 from pgha.secrets import Secrets
+from pgha.systems.versions import Feature, Program
 from pgha.tls import CA_FILE
-from pgha.upgrades import Update, own_packages
-from pgha.versions import Feature, Program
 
 WARNING, FAILURE = 15, 5  # percent; the alert DiskAlmostFull uses the same limit for a failure
 

@@ -10,7 +10,7 @@ from operations.checks.etcd import leader_problems, membership_problems
 from operations.checks.result import CheckResult, result
 from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
-from pgha.major import MajorPlan
+from pgha.procedures.upgrade.major import MajorPlan
 from pgha.safety import PatroniMember, leader
 from pgha.secrets import Secrets
 from pgha.wal import format_size

@@ -8,9 +8,9 @@ from operations.checks.result import NOTHING, CheckResult, result
 from operations.patroni.tablespaces import directories, missing
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
-from pgha.plan import some
 from pgha.secrets import Secrets
 from pgha.settings.parameters import SAFE_VALUES, is_safe
+from pgha.text import some
 
 
 def collect_parameters(node: Node, _: Secrets) -> object:
@@ -85,7 +85,7 @@ def collations(_: Cluster, members: Mapping[str, tuple[str, Sequence[str]]]) -> 
     relations = sorted({name for _, names in members.values() for name in names})
     if not relations:
         return CheckResult("ok", "no index depends on the operating system's release")
-    evidence = f"the C library or ICU sorts {some(relations)}"
+    evidence = f"the C library or ICU sorts {some(relations, 3)}"
     mixed = [f"members run {' and '.join(releases)}, and {evidence}"] if releases[1:] else []
     return result(evidence, mixed, 'See "Upgrade the operating system" in docs/upgrades.md.')
 

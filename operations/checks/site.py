@@ -4,10 +4,11 @@ from collections.abc import Sequence
 
 from facts.sites import Sites
 from operations.checks.result import NOTHING, CheckResult, result
-from operations.patroni.site_roles import missing_slots, read_sites
-from pgha import site_report, sites
+from operations.patroni.site import missing_slots, read_sites
+from pgha import sites
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
+from pgha.sites import site_report
 
 HINT = 'See "A site does not follow" in docs/sites.md.'
 

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Mapping
 from facts.databases import LogicalSlot, LogicalSlots, MemberSlots
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.util.reading import read
-from pgha import slots
 from pgha.cluster import Cluster, Node
+from pgha.databases import slots
 from pgha.secrets import Secrets
 
 

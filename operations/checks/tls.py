@@ -9,11 +9,10 @@ from facts.tls import CertificateFiles, ServiceCertificates, TrustedCertificates
 from operations.checks.result import CheckResult, result
 from operations.tls.certificates import stale_ports
 from operations.util.reading import read
-from pgha import ca_rotation
-from pgha.ca_rotation import Stage
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.secrets import Secrets
+from pgha.secrets import Secrets, ca_rotation
+from pgha.secrets.ca_rotation import Stage
 from pgha.tls import CA_FILE, CertificateAuthority, ServiceIdentity, days_left, mismatch, utc_now
 
 ROTATE = "`day2/rotate_certificates.py --data ca={}`"

@@ -14,8 +14,8 @@ from operations.util.files import File
 from operations.util.reading import read
 from pgha import metrics
 from pgha.cluster import SOCKET_DIR, Node
+from pgha.systems.versions import Feature
 from pgha.tls import CA_FILE, DIRECTORY, ServiceIdentity
-from pgha.versions import Feature
 
 ROLE = "monitoring"
 HEADER = "# Managed by pgha: the next deploy overwrites manual changes."

@@ -16,12 +16,12 @@ from operations.pgbackrest import restore_test
 from operations.util import files, services
 from operations.util.files import File
 from operations.util.screen import say
-from pgha import dashboards, secret_store
+from pgha import dashboards
 from pgha.cluster import Cluster, Node
 from pgha.dashboards import DASHBOARDS
 from pgha.errors import ClusterError
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
-from pgha.secrets import Secrets
+from pgha.secrets import Secrets, store
 from pgha.tls import CA_FILE, ServiceIdentity, client_certificate, utc_now
 
 CONFIG, RULES = "/etc/prometheus/prometheus.yml", "/etc/prometheus/pgha-alerts.yml"
@@ -132,7 +132,7 @@ def export_configuration(cluster: Cluster, secrets: Secrets) -> Commands:
         EXPORTED.mkdir(exist_ok=True)
         key_file = EXPORTED / "client.key"
         key_file.unlink(missing_ok=True)  # of an earlier run
-        secret_store.write_private(key_file, key)
+        store.write_private(key_file, key)
         for name, text in {
             "prometheus.yml": config,
             "alerts.yml": rules,

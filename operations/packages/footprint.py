@@ -1,4 +1,4 @@
-"""Write down what deploys bring to a host. See pgha/footprint.py."""
+"""Write down what deploys bring to a host. See pgha/deploy/footprint.py."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -14,9 +14,9 @@ from operations.util import files
 from operations.util.errors import readable
 from operations.util.files import File
 from operations.util.reading import read
-from pgha import footprint
 from pgha.cluster import Node
-from pgha.footprint import ACCOUNTS, FILE, ORIGINALS, Footprint
+from pgha.deploy import footprint
+from pgha.deploy.footprint import ACCOUNTS, FILE, ORIGINALS, Footprint
 from pgha.tls import CA_FILE
 
 # By package, the file that a deploy overwrites.

@@ -14,7 +14,7 @@ from operations.util.files import File
 from operations.util.reading import read
 from pgha.cluster import Node
 from pgha.errors import ClusterError
-from pgha.upgrades import Update, own_packages
+from pgha.procedures.upgrade.minor import Update, own_packages
 
 SCRIPT, UNIT = "/usr/local/sbin/pgha-install-updates", "pgha-install-updates"
 # By family. An interrupted run may have left an installation that is still going on.

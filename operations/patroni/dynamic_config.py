@@ -23,13 +23,13 @@ from operations.util.errors import refuse_or_skip
 from operations.util.reading import read, read_if_up
 from operations.util.screen import say
 from operations.util.wait import Seen, look_at, retry, wait_until
+from pgha.agents.site_guard.protocol import KEY, Site
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.logs import Cause
-from pgha.patroni_config import dynamic_configuration, merge
-from pgha.platforms import Platform
+from pgha.postgres.patroni_config import dynamic_configuration, merge
 from pgha.safety import PatroniMember, leader, next_restart, switchover_candidate
-from pgha.site_guard.protocol import KEY, Site
+from pgha.systems.logs import Cause
+from pgha.systems.platforms import Platform
 
 # Patroni reloads in its next loop, and looks for pending restarts a second later.
 FLAGGED_SECONDS = 60.0

@@ -6,21 +6,24 @@ from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
-from operations import Commands, operation
+from facts.gate import GateState
+from operations import Commands, operation, run
 from operations.patroni import site
 from operations.util import files, services, textfiles
 from operations.util.files import File
-from pgha import early_failover
+from operations.util.reading import read_if_up
+from pgha.agents import early_failover
+from pgha.agents.early_failover import fence, status
+from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import Node
-from pgha.early_failover import fence, status
-from pgha.early_failover.settings import PRE_PROMOTE
 from pgha.errors import ClusterError
-from pgha.platforms import PATRONI_PYTHON
+from pgha.systems.platforms import PATRONI_PYTHON
 
 UNIT = status.UNIT
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 LIBRARY, STATE = "/usr/local/lib/pgha-early-failover", str(Path(fence.FILE).parent)
 RUNTIME = str(Path(status.METRICS).parent)
+BLOCKED_HINT = 'Bring that member back, or see "No member is promoted" in docs/failover.md.'
 # Before 4.0.5-4, PGDG's package of Patroni uses the Python of Enterprise Linux, 3.6 or 3.9.
 HAS_PYTHON = (
     f'"$({PATRONI_PYTHON})" -c \'import sys; sys.version_info >= (3, 10) or sys.exit('
@@ -71,6 +74,13 @@ def start(node: Node) -> Commands:
 @operation("Export the state of the gate")
 def export_metrics(node: Node) -> Commands:
     yield from textfiles.link(node, "gate", status.METRICS)
+
+
+def obstacle(node: Node) -> str:
+    """Return why no member is promoted, as the first member that can tell reports it, or ""."""
+    members = [m.name for m in node.cluster.postgres_members if m.name in run.active_hosts()]
+    gates = (read_if_up(GateState, name, **node.server) for name in members)
+    return next((gate.obstacle for gate in gates if gate and gate.obstacle), "")
 
 
 def _apply(node: Node) -> Commands:

@@ -16,7 +16,7 @@ from operations.util.wait import wait_until
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.safety import PatroniMember
-from pgha.versions import Feature
+from pgha.systems.versions import Feature
 
 SCRIPT, UNIT = "/usr/local/bin/pgha-failover-slots", "pgha-failover-slots.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"

@@ -18,15 +18,15 @@ from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.wait import look_at, wait_until
 from pgha import wal
-from pgha.access import pg_hba, pg_ident
+from pgha.agents.early_failover import fence
+from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
-from pgha.early_failover import fence
-from pgha.early_failover.settings import PRE_PROMOTE
-from pgha.patroni_config import bootstrap_configuration
+from pgha.postgres.access import pg_hba, pg_ident
+from pgha.postgres.patroni_config import bootstrap_configuration
 from pgha.safety import PatroniMember
 from pgha.secrets import Secrets
+from pgha.systems.versions import Feature
 from pgha.tls import CA_FILE, ServiceIdentity
-from pgha.versions import Feature
 
 UNIT, WAIT_NEW_LEADER = "patroni.service", "/usr/local/sbin/pgha-wait-new-leader"
 PG_REWIND = "/usr/local/bin/pgha-pg-rewind"

@@ -16,12 +16,14 @@ from facts.postgresql import ExistingNeeds
 from operations import operation, run
 from operations.util.reading import read, read_if_up
 from operations.util.run_state import per_run
-from pgha import access, extensions, patroni_config, record
 from pgha.cluster import Node
+from pgha.deploy import record
+from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.patroni_config import dynamic_configuration, new_parameters
-from pgha.record import Record
-from pgha.requirements import require_for_data, require_memory
+from pgha.postgres import access, patroni_config
+from pgha.postgres.patroni_config import dynamic_configuration, new_parameters
+from pgha.postgres.requirements import require_for_data, require_memory
+from pgha.systems import extensions
 from pgha.tls import CA_FILE
 
 _tested = per_run(set[str])

@@ -1,22 +1,49 @@
-"""The service on each member that lets only one of two sites accept writes: pgha/site_guard."""
+"""The service on each member that lets only one of two sites accept writes, and what it sees."""
 
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
-from facts.sites import PROGRAM
-from operations import Commands, operation, packages
+from facts.databases import LogicalSlots
+from facts.sites import PROGRAM, BothSites, Sites
+from operations import Commands, operation, packages, run
 from operations.util import files, services, textfiles
 from operations.util.files import File
-from pgha import site_guard
+from operations.util.reading import read_if_up
+from pgha.agents import site_guard
+from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Cluster, Node
+from pgha.databases import slots
 from pgha.errors import ClusterError
-from pgha.platforms import PATRONI_PYTHON
-from pgha.versions import Feature
+from pgha.systems.platforms import PATRONI_PYTHON
+from pgha.systems.versions import Feature
 
 UNIT = "pgha-site.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 LIBRARY, STATE = "/usr/local/lib/pgha-site", "/var/lib/pgha-site"
+
+
+def read_sites(cluster: Cluster) -> Sites | None:
+    """Return both sites, as this site's leader sees them; any member without a leader."""
+    active = run.active_hosts()
+    for member in cluster.postgres_members:
+        found = read_if_up(BothSites, member.name, fresh=True) if member.name in active else None
+        if found and found.own.config:
+            leader = found.own.leader.name if found.own.leader else member.name
+            if leader == member.name or leader not in active:
+                return found
+            return read_if_up(BothSites, leader, fresh=True) or found
+    return None
+
+
+def missing_slots(node: Node, own: Site) -> list[str]:
+    """Return the logical slots that this site would lack after a promotion."""
+    wanted = slots.names(node.cluster)
+    if not (wanted and own.follows and own.leader):
+        return []
+    found = read_if_up(LogicalSlots, own.leader.name, fresh=True, **node.server)
+    copies = {name for name, slot in (found["slots"] if found else {}).items() if slot["is_copy"]}
+    return [name for name in wanted if name not in copies]
 
 
 def refuse_old_patroni(node: Node) -> None:

@@ -20,8 +20,8 @@ from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import retry
 from pgha import sites
+from pgha.agents.early_failover.status import VOTED
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
-from pgha.early_failover.status import VOTED
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity

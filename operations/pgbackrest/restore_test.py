@@ -9,12 +9,12 @@ from operations import Commands, operation, run
 from operations.pgbackrest import repositories, site
 from operations.util import files
 from operations.util.files import Directory, File
-from pgha import patroni_config
 from pgha.cluster import Cluster, Node
-from pgha.extensions import PRELOAD
+from pgha.postgres import patroni_config
 from pgha.secrets import Secrets
 from pgha.settings.repositories import MAIN, Repository
-from pgha.sizing import kilobytes
+from pgha.systems.extensions import PRELOAD
+from pgha.systems.sizing import kilobytes
 
 CHECK, RESTORE_TEST = "/usr/local/bin/pgha-check", "/usr/local/bin/pgha-restore-test"
 RESTORE_TEST_CONFIG = "/etc/pgha/pgbackrest-restore-test.conf"

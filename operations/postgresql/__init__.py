@@ -14,8 +14,8 @@ from operations import Commands, operation, run
 from operations.util.reading import read
 from operations.util.wait import look_at, wait_until
 from pgha.cluster import Node
-from pgha.scram import is_verifier_of, verifier
 from pgha.secrets import Secrets
+from pgha.secrets.scram import is_verifier_of, verifier
 from pgha.sql import OWN_SESSION, name_of
 
 # Keep the statements out of PostgreSQL's log, since they contain verifiers.

@@ -12,14 +12,17 @@ from operations.util.errors import refuse_or_skip
 from operations.util.reading import read
 from operations.util.run_state import per_run
 from operations.util.screen import say
-from pgha import adoption, databases, extensions, installed_extensions, patroni_config, slots
+from pgha import databases
 from pgha.cluster import Node
+from pgha.databases import existing_objects, installed_extensions, slots
+from pgha.databases.server_state import ServerState
+from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.record import Record
+from pgha.postgres import patroni_config
 from pgha.secrets import Secrets
-from pgha.server_state import ServerState
 from pgha.settings.databases import Objects, absent, present
 from pgha.sql import SHARED, Statement
+from pgha.systems import extensions
 
 changed_slots = per_run(dict[str, bool])
 """The replication slots that this run has created (True) or dropped (False)."""
@@ -79,7 +82,7 @@ def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
         yield "replication slots are created after a restart of PostgreSQL"
     for slot in databases.slot_differences(wanted, state).lost:
         yield f"not created again: the replication slot {slot} was lost. {slots.LOST_HINT}"
-    for access in adoption.locked_out_owners(wanted, state):
+    for access in existing_objects.locked_out_owners(wanted, state):
         yield f'the new owner ends the access of {access} (to keep it, add the role to "connect")'
     if others := databases.undeclared(_wanted(node), state):  # with its slots, also in a restore
         drop = '(to drop one, set it to {"state": "absent"})'
@@ -104,7 +107,7 @@ def refuse_unsafe(node: Node, secrets: Secrets) -> None:
     _require_no_cron(cron, state)
     if not state["in_recovery"]:
         _require_droppable(wanted, state)
-        adoption.check(wanted, applied, state, secrets.roles)
+        existing_objects.check(wanted, applied, state, secrets.roles)
         if node.cluster.postgresql.packages == _applied_packages(node):
             installed_extensions.require_packages(wanted, state, coming=extensions.KNOWN)
         _require_valid(node, databases.reversible_changes(wanted, applied, state))

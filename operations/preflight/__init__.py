@@ -38,13 +38,14 @@ from operations.secrets import (
 from operations.util import files
 from operations.util.errors import report_errors
 from operations.util.reading import read, read_together
-from pgha import ca_rotation, platforms, safety, versions
+from pgha import safety
 from pgha.cluster import SSH_PORT, Node
+from pgha.deploy.record import Record
 from pgha.errors import ClusterError
 from pgha.hosts import Host
-from pgha.platforms import Support
-from pgha.record import Record
-from pgha.secrets import Secrets
+from pgha.secrets import Secrets, ca_rotation
+from pgha.systems import platforms, versions
+from pgha.systems.platforms import Support
 from pgha.tls import CA_FILE, require_same_time, utc_now
 
 # systemd-logind treats users with a higher uid as people.

@@ -15,7 +15,7 @@ from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.screen import confirm
 from pgha.cluster import Node
-from pgha.plan import Running, ends_sessions, plan
+from pgha.deploy.plan import Running, ends_sessions, plan
 from pgha.settings.types import Effect
 
 

@@ -13,12 +13,12 @@ from operations.preflight import membership
 from operations.ssh_trust import SSH_CONFIG
 from operations.util import files
 from operations.util.reading import read, read_if_up
-from pgha import record
 from pgha.cluster import Node
+from pgha.deploy import record
+from pgha.deploy.record import MOVE_HINT, Record
 from pgha.errors import ClusterError
-from pgha.record import MOVE_HINT, Record
 from pgha.secrets import Secrets
-from pgha.sizing import Hardware, settled, smallest
+from pgha.systems.sizing import Hardware, settled, smallest
 from pgha.tls import DIRECTORY
 
 TRANSPORT_PHASES = ("firewall", "ssh_trust", "certificates", "pgbackrest")

@@ -12,9 +12,9 @@ from operations.patroni import parameters, tablespaces
 from operations.secrets import SECRETS_LOST, secrets_are_new
 from operations.util.reading import read, read_if_up
 from pgha.cluster import ETCDCTL, Cluster, Node
+from pgha.deploy.record import VERSION_HINT, Record
 from pgha.errors import ClusterError
-from pgha.major import refuse_deploy
-from pgha.record import VERSION_HINT, Record
+from pgha.procedures.upgrade.major import refuse_deploy
 
 
 def request(node: Node) -> Request:

@@ -9,7 +9,7 @@ from operations.ssh_trust.logins import OVER_TLS
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.hosts import cidrs
-from pgha.sshd import days_left, refusing_rule
+from pgha.systems.sshd import days_left, refusing_rule
 
 # What systemd hides from the services or makes read-only for them (templates/system/hardening.j2),
 # and what the system clears.

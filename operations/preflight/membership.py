@@ -9,10 +9,10 @@ from facts.network import ConnectionErrors
 from facts.patroni import PatroniCluster
 from operations import run
 from operations.util.reading import read, read_if_up
-from pgha import removal
 from pgha.cluster import Cluster, Node
+from pgha.deploy.membership import ListedHost, is_described, refuse_running
 from pgha.hosts import Host
-from pgha.membership import Member, is_described, refuse_running
+from pgha.inventory import removal
 from pgha.safety import EtcdMember
 
 CONNECT_SECONDS = 2
@@ -27,7 +27,7 @@ def refuse_missing(node: Node) -> None:
     options = run.options()
     names, hosts = removal.names_in(options.leaving), [h.name for h in node.cluster.hosts]
 
-    def leaves(member: Member) -> bool:
+    def leaves(member: ListedHost) -> bool:
         if names and member.group == "etcd" and member.name in hosts:
             return True
         is_whole = member.name not in hosts
@@ -36,17 +36,17 @@ def refuse_missing(node: Node) -> None:
     refuse_running([member for member in undescribed(node) if not leaves(member)], node.cluster)
 
 
-def undescribed(node: Node) -> list[Member]:
+def undescribed(node: Node) -> list[ListedHost]:
     """Return the members that the inventory lacks, as far as the hosts that answer report them."""
     return [*_of_patroni(node.cluster), *_of_etcd(node.cluster), *_of_haproxy(node)]
 
 
-def _of_patroni(cluster: Cluster) -> list[Member]:
+def _of_patroni(cluster: Cluster) -> list[ListedHost]:
     for source in _active_first(cluster.postgres_members):
         if reported := read_if_up(PatroniCluster, source.name, url=cluster.rest_url(source)):
             # Patroni lists a stopped or lost member until the leader lock TTL has passed.
             members = [
-                Member("postgres", m.name, m.address, m.state != "stopped", m.is_leader)
+                ListedHost("postgres", m.name, m.address, m.state != "stopped", m.is_leader)
                 for m in reported
             ]
             return [member for member in members if not is_described(member, cluster)]
@@ -68,15 +68,17 @@ def healthy_etcd(cluster: Cluster, source: str, addresses: Iterable[str]) -> lis
     return [address for address, url in urls.items() if votes.get(url)]
 
 
-def _of_etcd(cluster: Cluster) -> list[Member]:
+def _of_etcd(cluster: Cluster) -> list[ListedHost]:
     source, listed = etcd_members(cluster)
-    members = [Member("etcd", member.name or member.address, member.address) for member in listed]
+    members = [
+        ListedHost("etcd", member.name or member.address, member.address) for member in listed
+    ]
     missing = [member for member in members if not is_described(member, cluster)]
     healthy = healthy_etcd(cluster, source, [m.address for m in missing]) if missing else []
     return [replace(member, runs=member.address in healthy) for member in missing]
 
 
-def _of_haproxy(node: Node) -> list[Member]:
+def _of_haproxy(node: Node) -> list[ListedHost]:
     for source in _active_first(node.cluster.postgres_members):
         configured = read_if_up(ConfiguredHosts, source.name) or []
         if proxies := [member for member in configured if member.group == "haproxy"]:
@@ -88,7 +90,7 @@ def _of_haproxy(node: Node) -> list[Member]:
     return []
 
 
-def _may_route(node: Node, source: Host, proxy: Member) -> bool:
+def _may_route(node: Node, source: Host, proxy: ListedHost) -> bool:
     """Return whether HAProxy answers, or its host does while a firewall hides HAProxy's port."""
     writes, ssh = (f"{proxy.address}:{p}" for p in (node.cluster.haproxy.rw_port, node.ssh_port))
     errors = read(ConnectionErrors, source.name, targets=[writes, ssh], seconds=CONNECT_SECONDS)

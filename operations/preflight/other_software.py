@@ -10,7 +10,7 @@ from operations.pgbouncer import CONFIG as PGBOUNCER_CONFIG
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT, PURPOSES
-from pgha.takeover import NOT_ADOPTED
+from pgha.procedures.adopt import NOT_ADOPTED
 
 # The units that listen on the ports of Cluster.firewall_rules, by purpose.
 UNITS = {

@@ -3,11 +3,11 @@
 from facts.host import HostIdentity
 from facts.upgrades import SystemCollations
 from operations.util.reading import read_if_up
-from pgha import platforms
 from pgha.cluster import Node
 from pgha.errors import ClusterError
-from pgha.plan import some
-from pgha.platforms import Platform
+from pgha.systems import platforms
+from pgha.systems.platforms import Platform
+from pgha.text import some
 
 SEE = 'See "Upgrade the operating system" in docs/upgrades.md.'
 
@@ -37,7 +37,7 @@ def _require_own_collations(node: Node, mixed: str) -> None:
         relations = read_if_up(SystemCollations, member.name, **node.server)
         if relations:
             raise ClusterError(
-                f"{mixed}, and the C library or ICU sorts {some(relations)}",
+                f"{mixed}, and the C library or ICU sorts {some(relations, 3)}",
                 f"Another release may sort text differently, which corrupts these indexes. {SEE}",
             )
         if relations is not None:

@@ -6,11 +6,12 @@ from facts.sites import BothSites
 from operations import run
 from operations.patroni.site import refuse_old_patroni
 from operations.util.reading import read
-from pgha import site_report, sites
+from pgha import sites
+from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets, select_passwords
-from pgha.site_guard.protocol import Site
+from pgha.sites import site_report
 
 # What these scripts change is replicated, so only the site that accepts writes can run them.
 NEED_WRITES = ("restore.py", "restore_undo.py", "drill.py")

@@ -29,7 +29,7 @@ from operations.util.reading import read
 from pgha.cluster import SSH_PORT, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
-from pgha.platforms import Platform
+from pgha.systems.platforms import Platform
 from pgha.tls import CA_FILE
 
 SSH_FILTER = "/usr/local/sbin/pgha-ssh-filter"

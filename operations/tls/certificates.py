@@ -20,10 +20,9 @@ from operations.util.errors import readable
 from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.wait import look_at, wait_until
-from pgha import ca_rotation
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.secrets import Secrets
+from pgha.secrets import Secrets, ca_rotation
 from pgha.tls import (
     CA_FILE,
     SITES_FILE,

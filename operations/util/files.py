@@ -27,12 +27,13 @@ from facts.files import ComponentState, FilesAndUnits, PathState, redacted
 from operations import Commands
 from operations.util import reading
 from operations.util.errors import readable
+from pgha import PROJECT
 
 # A service starts right after its file is written, and `ps` truncates ages to whole seconds.
 ROUNDED_SECONDS = 1
 # systemd itself parses a timer's calendar before the new timer replaces the old one.
 CALENDAR_CHECK = "sed -n s/^OnCalendar=//p {} | xargs -d '\\n' systemd-analyze calendar >/dev/null"
-TEMPLATES = Path(__file__).resolve().parents[2] / "templates"
+TEMPLATES = PROJECT / "templates"
 
 
 @dataclass(frozen=True)

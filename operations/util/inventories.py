@@ -2,17 +2,17 @@
 
 import runpy
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 from pyinfra.api import Inventory
 
+from pgha import PROJECT
 from pgha.cluster import Cluster
-from pgha.names import InventoryHost
+from pgha.inventory.names import InventoryHost
+from pgha.inventory.validation import build_cluster
 from pgha.settings.parameters import normalized
-from pgha.validation import build_cluster
 
-DEFAULTS = Path(__file__).resolve().parents[2] / "group_data" / "all.py"
+DEFAULTS = PROJECT / "group_data" / "all.py"
 
 
 def cluster_of(inventory: Inventory) -> Cluster:

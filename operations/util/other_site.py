@@ -7,11 +7,12 @@ from pathlib import Path
 from pyinfra.api.exceptions import PyinfraError
 
 from operations.util import inventories
-from pgha import secret_store, secrets, sites, user_files
+from pgha import secrets, sites
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.secret_store import Source
-from pgha.secrets import Secrets
+from pgha.inventory import user_files
+from pgha.secrets import Secrets, store
+from pgha.secrets.store import Source
 from pgha.tls import new_ca, utc_now
 
 
@@ -78,8 +79,8 @@ def _read(directory: Path) -> Folder:
     user_files.check(file)
     inventory = make_inventory_from_files(str(file), cwd=str(directory))
     cluster, data = inventories.cluster_of(inventory), next(iter(inventory)).data.dict()
-    source = secret_store.source({}, data, directory)
+    source = store.source({}, data, directory)
     if source.command or source.path.exists():
-        return Folder(cluster, source, secret_store.read(source), is_new=False)
+        return Folder(cluster, source, store.read(source), is_new=False)
     ca = new_ca(cluster.general.name, cluster.tls.ca_days, utc_now())
     return Folder(cluster, source, secrets.generate(ca, ()), is_new=True)

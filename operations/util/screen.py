@@ -18,6 +18,7 @@ from typing_extensions import override
 
 from pgha.errors import ClusterError
 from pgha.settings.options import Options
+from pgha.text import duration
 
 REDRAW_SECONDS = 0.5
 HEADING = "== "  # what the names of phases start with
@@ -231,7 +232,3 @@ def failures() -> list[str]:
                 lines = [f"{member.name}: {operation_name(identifier)} failed", *output]
                 found.append("\n    ".join(lines))
     return found
-
-
-def duration(seconds: float) -> str:
-    return f"{seconds:.0f} s" if seconds < 100 else f"{seconds // 60:.0f} min {seconds % 60:.0f} s"

@@ -13,7 +13,7 @@ from facts.selinux import SelinuxBooleans, SelinuxLabels, SelinuxMode
 from operations import Commands, operation
 from operations.util.reading import read
 from pgha.errors import ClusterError
-from pgha.platforms import Platform
+from pgha.systems.platforms import Platform
 
 DATABASE, SSH = "postgresql_db_t", "ssh_home_t"
 # By default, HAProxy and keepalived's check script may only connect to web ports.

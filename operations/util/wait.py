@@ -13,7 +13,7 @@ from operations.util import connection
 from operations.util.reading import forget, read
 from operations.util.screen import show_wait
 from pgha.errors import ClusterError
-from pgha.logs import Cause
+from pgha.systems.logs import Cause
 
 PAUSE_SECONDS = 1.0
 # After two minutes with a fatal error in each period, a service will not recover without help. A

@@ -132,7 +132,7 @@ def _with_owner(name: str, database: Database) -> Database:
 
 
 def _by_default(item: T, owner: str) -> T:
-    """Fill in the owner. It does not count as set, see pgha/adoption.py."""
+    """Fill in the owner. It does not count as set, see pgha/databases/existing.py."""
     if vars(item)["owner"]:
         return item
     copy = item.model_copy(update={"owner": owner})

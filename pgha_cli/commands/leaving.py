@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import click
 
-from pgha.removal import GROUPS
+from pgha.inventory.removal import GROUPS
 from pgha_cli.command_line import command, host, options, run
 
 HEADING = "Shrink and leave"

@@ -5,9 +5,9 @@ import sys
 
 import click
 
+from operations import sessions
 from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
-from pgha_cli import sessions
 from pgha_cli.command_line import command, host, inventory, run
 
 HEADING = "Look"

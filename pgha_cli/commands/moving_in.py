@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from pgha_cli import sessions
+from operations import sessions
 from pgha_cli.command_line import command, inventory, options, run
 
 HEADING = "Move in"
@@ -46,7 +46,7 @@ def import_database(
         raise click.UsageError("--preview and --dump need a SOURCE.")
     if no_way_back and not steps["switch"]:
         raise click.UsageError("--no-way-back belongs to --switch.")
-    from pgha_cli.importing import actions  # pyinfra takes a second to load
+    from operations.procedures.importing import actions
 
     cluster = sessions.load(inventory())
     login = actions.login(source) if source else None

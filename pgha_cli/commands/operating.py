@@ -4,8 +4,8 @@ from collections.abc import Sequence
 
 import click
 
+from operations import sessions
 from pgha.errors import ClusterError
-from pgha_cli import sessions
 from pgha_cli.command_line import command, host, inventory, options, run
 
 HEADING = "Operate"

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 import click
 
+from operations import sessions
 from pgha.errors import ClusterError
 from pgha.settings.repositories import MAIN
-from pgha_cli import sessions
 from pgha_cli.command_line import command, inventory, options, run
 
 HEADING = "Backups"

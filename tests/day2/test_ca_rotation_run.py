@@ -15,10 +15,10 @@ from typing import NamedTuple
 import pytest
 
 from operations import secrets
-from pgha import ca_rotation
-from pgha.record import Record
-from pgha.secret_store import read_file
-from pgha.secret_store import text as secrets_text
+from pgha.deploy.record import Record
+from pgha.secrets import ca_rotation
+from pgha.secrets.store import read_file
+from pgha.secrets.store import text as secrets_text
 from pgha.tls import NEW_CA_HINT, new_ca, utc_now
 from tests.support import harness
 from tests.support.clusters import FIVE_HOSTS, SECRETS, STAGES

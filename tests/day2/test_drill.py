@@ -6,7 +6,7 @@ import pytest
 from pyinfra.api.exceptions import PyinfraError
 
 from chaos.catalogue import FAULTS
-from operations import drill
+from operations.procedures import drill
 from tests.support.clusters import cluster_with
 from tests.support.scripts import FAKE, pyinfra, refused
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from facts.restore import DataDir, Progress
-from operations.restore import finish, undo
-from operations.restore.plan import RestorePlan, read_plan, unfinished_plan
+from facts.restore import DataDir, RestoreState
+from operations.procedures.restore import finish, undo
+from operations.procedures.restore.plan import RestorePlan, read_plan, unfinished_plan
 from pgha.errors import ClusterError
 from tests.support import harness
 from tests.support.clusters import cluster_with
@@ -209,13 +209,13 @@ def test_refuses_an_undo_without_a_restore(secrets_file: Path) -> None:
     assert "There is no restore to undo." in refused(run)
 
 
-def host(**states: str) -> Progress:
+def host(**states: str) -> RestoreState:
     """Return the progress of a host, given the state of each of its directories."""
     directories = {
         DIRECTORIES[name]: DataDir(system="7", state=state, timeline=3)
         for name, state in states.items()
     }
-    return Progress(
+    return RestoreState(
         plan={}, mark="", patroni="active", directories=directories, free_mib=1, immovable=""
     )
 
@@ -225,7 +225,7 @@ def target(directory: str) -> str:
 
 
 def plan_undo(
-    *hosts: Progress,
+    *hosts: RestoreState,
     unfinished: RestorePlan | None = None,
     has_primary: bool = False,
     target: str = target("aside"),
@@ -288,7 +288,7 @@ def test_the_plan_to_cancel_a_restore_has_no_host() -> None:
     ids=["some members replaced", "two primaries", "no primary", "old data removed"],
 )  # fmt: skip
 def test_refuses_an_undo_that_could_lose_commits(
-    unfinished: RestorePlan | None, hosts: list[Progress], problem: str
+    unfinished: RestorePlan | None, hosts: list[RestoreState], problem: str
 ) -> None:
     with pytest.raises(ClusterError, match=problem):
         plan_undo(*hosts, unfinished=unfinished)

@@ -16,7 +16,7 @@ import pytest
 from chaos import steps
 from chaos.catalogue import CUT_POWER
 from operations.patroni.early_failover import UNIT
-from pgha.early_failover import fence
+from pgha.agents.early_failover import fence
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed

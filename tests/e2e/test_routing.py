@@ -12,7 +12,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from pgha.versions import Feature
+from pgha.systems.versions import Feature
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 

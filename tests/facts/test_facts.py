@@ -32,8 +32,8 @@ from facts.pgbackrest import PgbackrestInfo
 from facts.restorable import ArchiveListing, RestorableBackups
 from facts.restore import RestoreProgress
 from facts.ssh import SshKeys
-from pgha.pitr import Archive, Backup
-from pgha.record import Record
+from pgha.deploy.record import Record
+from pgha.procedures.restore.pitr import Archive, Backup
 from tests.support.clusters import APP_PASSWORD, ROOT
 from tests.support.local_facts import read
 

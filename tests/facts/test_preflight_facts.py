@@ -16,9 +16,9 @@ from facts.lock import LockHolder
 from facts.record import HostRecord
 from facts.together import Together
 from operations.util import files
-from pgha import record
 from pgha.cluster import Cluster
-from pgha.record import Record
+from pgha.deploy import record
+from pgha.deploy.record import Record
 from pgha.tls import ServiceIdentity
 from tests.support.clusters import SECRETS
 from tests.support.local_facts import read

@@ -6,8 +6,8 @@ import pytest
 
 from facts.parameters import TemporaryInstance, start_script
 from facts.services import LastError
-from pgha.logs import Cause
-from pgha.requirements import HostMemory
+from pgha.postgres.requirements import HostMemory
+from pgha.systems.logs import Cause
 
 
 def test_last_error() -> None:

@@ -13,9 +13,9 @@ from dataclasses import replace as _replace
 
 from pgha.cluster import GROUPS as _GROUPS
 from pgha.metrics import PORTS as _PORTS
-from pgha.patroni_config import dynamic_configuration
-from pgha.platforms import Platform as _Platform
-from pgha.sizing import Hardware as _Hardware
+from pgha.postgres.patroni_config import dynamic_configuration
+from pgha.systems.platforms import Platform as _Platform
+from pgha.systems.sizing import Hardware as _Hardware
 from tests.support.clusters import ADDRESSES as _ADDRESSES
 from tests.support.clusters import FIVE_HOSTS as _FIVE_HOSTS
 from tests.support.clusters import REQUEST as _REQUEST

@@ -15,7 +15,7 @@ from operations.checks import archive, backups
 from operations.checks.result import CheckResult
 from operations.pgbackrest.hosts import create_stanza
 from pgha.cluster import Cluster
-from pgha.pitr import Archive
+from pgha.procedures.restore.pitr import Archive
 from tests.support import harness
 from tests.support.cases import FOLDER
 from tests.support.clusters import OFFSITE, SECRETS, cluster_with

@@ -32,9 +32,9 @@ from operations.checks import etcd as etcd_check
 from operations.checks import patroni as patroni_check
 from operations.checks.result import CheckResult, Findings
 from pgha.cluster import Cluster
-from pgha.logs import Cause
+from pgha.procedures.upgrade.minor import Update
 from pgha.safety import EtcdMember, PatroniMember
-from pgha.upgrades import Update
+from pgha.systems.logs import Cause
 from tests.support import fact_values, harness
 from tests.support.clusters import OFFSITE, cluster_with
 from tests.support.results import expect

@@ -10,7 +10,7 @@ from facts.foreign import Foreign
 from operations.preflight import environment, other_software
 from pgha.cluster import Node
 from pgha.errors import ClusterError
-from pgha.sshd import days_left, refusing_rule
+from pgha.systems.sshd import days_left, refusing_rule
 from tests.support.clusters import ADDRESSES, cluster_with
 from tests.support.harness import PLATFORMS
 from tests.support.refusals import in_form

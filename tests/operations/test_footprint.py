@@ -12,14 +12,14 @@ from facts import membership
 from facts.footprint import MatchingPaths
 from facts.foreign import HEADER
 from operations import firewall, haproxy
-from operations.leaving import services, traces
-from operations.leaving.backups import MOVE
-from operations.leaving.software import LEFT_BY
 from operations.monitoring.server import ALERTMANAGER_CONFIG
 from operations.pgbackrest.clones import HOME
+from operations.procedures.leaving import services, traces
+from operations.procedures.leaving.backups import MOVE
+from operations.procedures.leaving.software import LEFT_BY
 from pgha.cluster import Node
-from pgha.footprint import FIREWALL, Footprint, guess, unneeded
-from pgha.membership import Member
+from pgha.deploy.footprint import FIREWALL, Footprint, guess, unneeded
+from pgha.deploy.membership import ListedHost
 from pgha.tls import DIRECTORY
 from tests.support import harness
 from tests.support.clusters import cluster_with
@@ -36,7 +36,7 @@ def read(fact: FactBase[Any], **arguments: Any) -> Any:
 @pytest.mark.parametrize("transport", ["ssh", "tls"])
 @pytest.mark.parametrize("platform", PLATFORMS)
 def test_every_file_of_a_deploy_is_removed(platform: str, transport: str) -> None:
-    """A new file needs a pattern in operations/leaving/traces.py."""
+    """A new file needs a pattern in operations/procedures/leaving/traces.py."""
     cluster = cluster_with()
     node = Node(cluster, cluster.hosts[0], harness.PLATFORMS[platform])
     parts = traces.of(node).values()
@@ -100,9 +100,9 @@ def test_the_files_of_a_deploy_name_the_other_hosts(
     (tmp_path / "leaving").write_text("leaving node4 10.0.0.14\n")
     monkeypatch.setattr(membership, "FILES", f"{tmp_path}/*")
     assert read(membership.ConfiguredHosts()) == [
-        Member("haproxy", "haproxy", "10.0.0.31"),
-        *(Member("postgres", f"node{n}", f"10.0.0.1{n}") for n in (1, 2, 3)),
-        Member("leaving", "node4", "10.0.0.14"),
+        ListedHost("haproxy", "haproxy", "10.0.0.31"),
+        *(ListedHost("postgres", f"node{n}", f"10.0.0.1{n}") for n in (1, 2, 3)),
+        ListedHost("leaving", "node4", "10.0.0.14"),
     ]
 
 

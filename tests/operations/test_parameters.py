@@ -5,11 +5,11 @@ from types import MappingProxyType
 from typing import Any
 
 from operations.patroni import parameters
-from pgha import record
 from pgha.cluster import Node
+from pgha.deploy import record
+from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.patroni_config import dynamic_configuration
-from pgha.record import Record
+from pgha.postgres.patroni_config import dynamic_configuration
 from tests.support import harness
 from tests.support.clusters import DEFAULTS, cluster_with
 

@@ -9,10 +9,10 @@ from pyinfra.context import ctx_state
 from operations import packages
 from operations.preflight import site
 from operations.util import other_site as folders
-from pgha import secret_store
 from pgha.cluster import Node
 from pgha.errors import ClusterError
-from pgha.platforms import Platform
+from pgha.secrets import store
+from pgha.systems.platforms import Platform
 from tests.support.clusters import SECRETS, cluster_with
 from tests.support.sites import FIRST, OWN, SECOND
 
@@ -36,7 +36,7 @@ def lyon(parent: Path, settings: str) -> Path:
 @pytest.mark.parametrize("given", ["../lyon", " ../lyon/ ", "../lyon/inventory.py"])
 def test_a_folder_finds_the_other_one(tmp_path: Path, given):
     paris = lyon(tmp_path, 'cluster_standby_of = "../paris"')
-    secret_store.create(SECRETS, tmp_path / "lyon" / "secrets.yml")
+    store.create(SECRETS, tmp_path / "lyon" / "secrets.yml")
     linked = folders.linked(cluster_with(cluster_standby=given), paris)
     assert linked.other is not None
     assert (linked.other.repository.name, linked.other_ca) == ("far", OWN)

@@ -10,7 +10,7 @@ from pyinfra.context import ctx_host, ctx_state
 from operations.util import wait
 from operations.util.wait import Seen, wait_until
 from pgha.errors import ClusterError
-from pgha.logs import Cause
+from pgha.systems.logs import Cause
 
 FATAL = Seen("it is starting", Cause("no such library", "Install it.", is_fatal=True))
 

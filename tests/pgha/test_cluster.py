@@ -7,12 +7,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from pgha.access import pg_hba, pg_ident
 from pgha.cluster import ARCHIVE_PUSH, Cluster
-from pgha.names import InventoryHost
-from pgha.patroni_config import dynamic_configuration
+from pgha.inventory.names import InventoryHost
+from pgha.inventory.validation import build_cluster
+from pgha.postgres.access import pg_hba, pg_ident
+from pgha.postgres.patroni_config import dynamic_configuration
 from pgha.settings import profiles
-from pgha.validation import build_cluster
 from tests.support.clusters import DEFAULTS, OFFSITE, cluster_with, inventory_of
 
 NODES = ("10.0.0.11/32", "10.0.0.12/32", "10.0.0.13/32")

@@ -7,9 +7,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from pgha.errors import ClusterError
+from pgha.inventory.validation import build_cluster
 from pgha.settings import COMPONENTS, KNOWN_NAMES, parameters
 from pgha.settings.options import Options
-from pgha.validation import build_cluster
 from tests.support.clusters import DEFAULTS, ELSEWHERE, OFFSITE, REMOVED, cluster_with, five_hosts
 from tests.support.refusals import in_form, refusal
 

@@ -11,11 +11,12 @@ from facts.sites import Sites
 from operations import haproxy
 from operations.checks import site as check
 from operations.pgbackrest import hosts
-from pgha import access, patroni_config, pools, sites
+from pgha import sites
+from pgha.agents.site_guard.lag import Lag
 from pgha.cluster import ARCHIVE_PUSH
 from pgha.errors import ClusterError
+from pgha.postgres import access, patroni_config, pools
 from pgha.secrets import PASSWORDS, rotate
-from pgha.site_guard.lag import Lag
 from tests.support import harness
 from tests.support.clusters import SECRETS, cluster_with, other_site
 from tests.support.rendered import BARE, HAPROXY_CFG, sections

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from operations.util.screen import in_own_terms
-from pgha import user_files
+from pgha.inventory import user_files
 from pgha.settings.options import OF_SCRIPTS, Options
 from tests.support.clusters import ROOT
 from tests.support.home import Home

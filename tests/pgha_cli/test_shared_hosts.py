@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from pgha.access import pg_hba
-from pgha.validation import build_cluster
+from pgha.inventory.validation import build_cluster
+from pgha.postgres.access import pg_hba
 from pgha_cli import new
 from tests.support.clusters import inventory_of
 

@@ -2,8 +2,8 @@
 
 from typing import Any, cast
 
-from pgha.platforms import Platform
-from pgha.takeover import OldHost, Server
+from pgha.procedures.adopt import OldHost, OldServer
+from pgha.systems.platforms import Platform
 from tests.support.clusters import cluster_with
 
 CLUSTER, PLATFORM = cluster_with(), Platform("debian", "trixie", 18)
@@ -13,7 +13,7 @@ RUNNING = {
     "synchronous_standby_names": "", "data_checksums": "on", "checkpoint_timeout": "900s",
     "max_connections": "100",
 }  # fmt: skip
-SERVER = Server(
+SERVER = OldServer(
     version=18, identifier="1", in_recovery=False, configured={}, running=RUNNING,
     secret_parameters=[], rules=[], locales=["en_US.UTF-8"], md5_roles=[], reserved_roles=[],
     plain_clients=[], standbys=[], physical_slots=[], has_health_database=False,
@@ -29,6 +29,6 @@ def bare(**changes: Any) -> OldHost:
     return cast(OldHost, {**BARE, **changes})
 
 
-def running(of: Server = SERVER, **changes: Any) -> OldHost:
+def running(of: OldServer = SERVER, **changes: Any) -> OldHost:
     values = {"servers": 1, "unit": "postgresql@18-main.service", "bin": PLATFORM.postgresql_bin}
     return bare(**{**values, "server": of, "socket": "/run/postgresql", **changes})

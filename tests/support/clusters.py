@@ -11,12 +11,12 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from pgha import ca_rotation, sites
+from pgha import sites
 from pgha.cluster import REQUIRED_GROUPS, Cluster
-from pgha.names import InventoryHost
-from pgha.secrets import NAMES, Secrets
+from pgha.inventory.names import InventoryHost
+from pgha.inventory.validation import build_cluster
+from pgha.secrets import NAMES, Secrets, ca_rotation
 from pgha.tls import new_ca, utc_now
-from pgha.validation import build_cluster
 
 ROOT = Path(__file__).resolve().parents[2]
 DEFAULTS: dict[str, Any] = {

@@ -38,7 +38,7 @@ A case names only what matters in its situation; the functions below add the res
     ArchiveListing: {newest: 3}, the newest timeline in the archive
     RestorableBackups: [20260301-010000F on 3], label and timeline
 
-    MajorProgress:  {state: started, version: 18}, the fields of Progress for MAJOR_PLAN;
+    MajorProgress:  {state: started, version: 18}, the fields of UpgradeState for MAJOR_PLAN;
                     `plan: null` without an upgrade
     UpgradeReport:  passed or failed
 
@@ -66,22 +66,22 @@ from facts.services import UnitRun
 from facts.sites import Sites
 from facts.tls import CertificateFiles
 from operations.patroni.members import REPLAYING
-from operations.restore.plan import RestorePlan
-from operations.restore.tables import TableRestore
+from operations.procedures.restore.plan import RestorePlan
+from operations.procedures.restore.tables import TableRestore
 from operations.util.files import Directory, File
-from pgha import major_report
+from pgha.agents.site_guard.lag import Lag
+from pgha.agents.site_guard.protocol import Member, Site
 from pgha.cluster import Cluster
-from pgha.footprint import Footprint
-from pgha.logs import Cause
-from pgha.major import MajorPlan, Progress
-from pgha.patroni_config import APPLIED, dynamic_configuration
-from pgha.pitr import Archive, Backup
-from pgha.requirements import HostMemory
+from pgha.databases.server_state import DatabaseState, RoleState, ServerState
+from pgha.deploy.footprint import Footprint
+from pgha.postgres.patroni_config import APPLIED, dynamic_configuration
+from pgha.postgres.requirements import HostMemory
+from pgha.procedures.restore.pitr import Archive, Backup
+from pgha.procedures.upgrade import trial_report
+from pgha.procedures.upgrade.major import MajorPlan, UpgradeState
 from pgha.safety import EtcdMember, PatroniMember
-from pgha.scram import verifier
-from pgha.server_state import DatabaseState, RoleState, ServerState
-from pgha.site_guard.lag import Lag
-from pgha.site_guard.protocol import Member, Site
+from pgha.secrets.scram import verifier
+from pgha.systems.logs import Cause
 from pgha.tls import new_ca, sign, utc_now
 from tests.support.clusters import APP_PASSWORD, CA, OTHER_CA, REQUEST
 
@@ -340,12 +340,12 @@ REPORT = [
 ]  # fmt: skip
 
 
-def major_progress(short: Mapping[str, Any], _: Query) -> Progress:
-    return Progress(**{"plan": MAJOR_PLAN, "version": 18, **short})
+def major_progress(short: Mapping[str, Any], _: Query) -> UpgradeState:
+    return UpgradeState(**{"plan": MAJOR_PLAN, "version": 18, **short})
 
 
-def upgrade_report(short: str, _: Query) -> major_report.Report:
-    return major_report.parse(
+def upgrade_report(short: str, _: Query) -> trial_report.Report:
+    return trial_report.parse(
         [*REPORT, *['removed "old_snapshot_threshold"'] * (short == "failed")]
     )
 

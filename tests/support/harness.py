@@ -10,7 +10,7 @@ parentheses:
                  and request, which change fact_values.PLAN and TABLE_RESTORE. Secrets are named by
                  their stage in clusters.STAGES, hosts by their name. cores (4), ssh_port (22),
                  has_ordinary_postgres and in_container (false) change the node. In upgrades, plan
-                 is fact_values.MAJOR_PLAN, and step has the fields of a Step on this host.
+                 is fact_values.MAJOR_PLAN, and step has the fields of a HostStep on this host.
     options:     what the run is given with `--data`, such as {restarts: later} ({})
     refused:     the error of a switchover that was refused earlier in the run
     untried:     the hosts whose logins or ports have to be tried ([])
@@ -46,7 +46,8 @@ from pyinfra_testing.util import get_command_string  # type: ignore[import-untyp
 
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
-from operations import firewall, switchover
+from operations import firewall
+from operations.procedures import switchover
 from operations.run import print_reports
 from operations.ssh_trust import logins
 from operations.util import files as config_files
@@ -54,9 +55,9 @@ from operations.util.files import Directory, File
 from operations.util.reading import forget
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.logs import Cause
-from pgha.platforms import Platform
-from pgha.upgrades import Step
+from pgha.procedures.upgrade.minor import HostStep
+from pgha.systems.logs import Cause
+from pgha.systems.platforms import Platform
 from tests.support import fact_values
 from tests.support.clusters import DEFAULTS, SECRETS, STAGES, cluster_with
 
@@ -225,10 +226,10 @@ def _arguments(
     values: dict[str, Any] = {"secrets": SECRETS, "replaced": [], **given}
     values["plan"] = replace(fact_values.PLAN, **given.get("plan", {}))
     values["request"] = replace(fact_values.TABLE_RESTORE, **given.get("request", {}))
-    is_upgrade = operation.__module__.startswith("operations.upgrade")
+    is_upgrade = operation.__module__.startswith("operations.procedures.upgrade")
     if is_upgrade:
         values["plan"] = fact_values.MAJOR_PLAN
-        values["step"] = Step(case.get("host", "node1"), **given.get("step", {}))
+        values["step"] = HostStep(case.get("host", "node1"), **given.get("step", {}))
     for name in {"secrets", "old", "new"} & given.keys():
         values[name] = STAGES[given[name]]
     if "member" in given and not is_upgrade:
@@ -262,7 +263,7 @@ def _fake_pyinfra(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> 
             patches.callback(context.set, context.get())
             context.set(value)
         patches.enter_context(patch.object(config_files, "read", _recording_wanted_files(here)))
-        patches.enter_context(patch("pgha.scram.os.urandom", lambda size: b"s" * size))
+        patches.enter_context(patch("pgha.secrets.scram.os.urandom", lambda size: b"s" * size))
         firewall._untried().update(case.get("untried", []))
         logins._untried().update(case.get("untried", []))
         if "refused" in case:

@@ -10,17 +10,18 @@ from operations.etcd import auth as etcd_auth
 from operations.etcd import members as etcd
 from operations.monitoring import exporters, server
 from operations.packages import updates
-from operations.patroni import early_failover, failover_slots, site, takeover
+from operations.patroni import early_failover, failover_slots, site
 from operations.patroni import members as patroni
 from operations.pgbackrest import clones, restore_test
 from operations.pgbackrest import hosts as pgbackrest
 from operations.pgbackrest import site as site_backups
-from operations.restore import recover
+from operations.procedures.adopt import steps
+from operations.procedures.restore import recover
+from operations.procedures.upgrade.major import members as major_members
+from operations.procedures.upgrade.major import trial
 from operations.tls import certificates
-from operations.upgrade.major import members as major_members
-from operations.upgrade.major import trial
 from pgha.cluster import Node
-from pgha.takeover import SCRIPT as ADOPT_SCRIPT
+from pgha.procedures.adopt import SCRIPT as ADOPT_SCRIPT
 from tests.support import adoption, harness
 from tests.support.clusters import (
     ELSEWHERE,
@@ -111,8 +112,8 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     contents |= {("haproxy", path): text for path, text in outcome.files.items()}
     contents |= _monitoring(platform) | _upgrades(platform) | _sites(platform)
     adopted = Node(adoption.CLUSTER, adoption.CLUSTER.host("node1"), adoption.PLATFORM)
-    part = takeover.Adoption("primary", adoption.running(), has_begun=False)
-    contents["node1", ADOPT_SCRIPT] = takeover.script(adopted, part)
+    part = steps.Adoption("primary", adoption.running(), has_begun=False)
+    contents["node1", ADOPT_SCRIPT] = steps.script(adopted, part)
     logical = {"cluster": {"postgresql_parameters": {"wal_level": "logical"}}, "facts": BARE}
     outcome = harness.run(failover_slots.configure, {**logical, "platform": platform})
     contents |= {("node1", path): text for path, text in outcome.files.items()}

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from pgha.databases import changes, parse
-from pgha.privileges import Grant
-from pgha.server_state import DatabaseState, RoleState, ServerState
+from pgha.databases.privileges import Grant
+from pgha.databases.server_state import DatabaseState, RoleState, ServerState
 from pgha.settings.databases import Objects
 
 NOTHING = Objects({}, {})

@@ -24,15 +24,16 @@ from facts.sites import Sites
 from facts.together import Together
 from operations import checks, run
 from operations.util import other_site
-from pgha import major_report, record
+from pgha.agents.site_guard import protocol
+from pgha.agents.site_guard.lag import Lag
 from pgha.cluster import Cluster
-from pgha.major import MajorPlan, Progress
-from pgha.membership import Member
-from pgha.record import Record
+from pgha.deploy import record
+from pgha.deploy.membership import ListedHost
+from pgha.deploy.record import Record
+from pgha.procedures.upgrade import trial_report
+from pgha.procedures.upgrade.major import MajorPlan, UpgradeState
+from pgha.procedures.upgrade.minor import Update
 from pgha.safety import EtcdMember, PatroniMember
-from pgha.site_guard import protocol
-from pgha.site_guard.lag import Lag
-from pgha.upgrades import Update
 from tests.support import adoption, fact_values
 from tests.support.clusters import ADDRESSES
 
@@ -104,9 +105,9 @@ class Simulation:
     def EtcdValue(self, _: str, **__: Any) -> str:
         return "8" if 19 in self.versions.values() else PLAN.system
 
-    def ConfiguredHosts(self, _: str) -> list[Member]:
+    def ConfiguredHosts(self, _: str) -> list[ListedHost]:
         groups = {"haproxy": "haproxy", **dict.fromkeys(NODES, "postgres")}
-        return [Member(group, PREFIX + name, ADDRESSES[name]) for name, group in groups.items()]
+        return [ListedHost(group, PREFIX + name, ADDRESSES[name]) for name, group in groups.items()]
 
     def PhysicalSlots(self, _: str, **__: Any) -> list[str]:
         return []
@@ -183,17 +184,17 @@ class Simulation:
     def UpgradableServer(self, _: str, **__: Any) -> dict[str, Any]:
         return {"system": "7", "parameters": [], "planner": [], "idle_slots": [], "prepared": 0}
 
-    def UpgradeReport(self, _: str, **__: Any) -> major_report.Report:
-        return major_report.parse(fact_values.REPORT)
+    def UpgradeReport(self, _: str, **__: Any) -> trial_report.Report:
+        return trial_report.parse(fact_values.REPORT)
 
     def CostlyStatements(self, _: str, **__: Any) -> list[Any]:
         return []
 
     ChangedRows = CostlyStatements
 
-    def MajorProgress(self, host: str, **__: Any) -> Progress:
+    def MajorProgress(self, host: str, **__: Any) -> UpgradeState:
         state, version = self.upgrade.get(host), self.versions.get(host, 18)
-        return Progress(
+        return UpgradeState(
             PLAN if state else None, state or "", False, state == "waiting",
             host not in self.stopped, version,
         )  # fmt: skip

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from pgha import pools
+from pgha.postgres import pools
 from tests.support.clusters import cluster_with
 from tests.support.rendered import TWO_PROXIES, pgbouncer_ini
 

@@ -16,7 +16,7 @@ from typing import Any
 import pytest
 
 from operations.util import files
-from pgha.targets import Target
+from pgha.procedures.restore.targets import Target
 
 BINARIES = sorted([*Path("/usr/lib/postgresql").glob("*/bin"), *Path("/usr").glob("pgsql-*/bin")])
 USERS = {entry.pw_name for entry in pwd.getpwall()}

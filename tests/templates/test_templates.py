@@ -26,8 +26,8 @@ from operations.pgbackrest import hosts as pgbackrest
 from operations.pgbackrest import repositories, restore_test
 from operations.pgbackrest import site as site_backups
 from operations.util import files
-from pgha.access import pg_hba, pg_ident
-from pgha.patroni_config import dynamic_configuration
+from pgha.postgres.access import pg_hba, pg_ident
+from pgha.postgres.patroni_config import dynamic_configuration
 from tests.support import harness
 from tests.support.clusters import (
     CA,

@@ -23,12 +23,12 @@ from chaos.load import LoadPlan
 from chaos.observations import ReplicaCheck
 from chaos.target import PowerAction, Target, TargetError, wait_until
 from chaos.trial import Trial
-from pgha import platforms
 from pgha.cluster import Cluster
-from pgha.names import InventoryHost
-from pgha.platforms import Platform
+from pgha.inventory.names import InventoryHost
+from pgha.inventory.validation import build_cluster
+from pgha.systems import platforms
+from pgha.systems.platforms import Platform
 from pgha.tls import PATRONI_CURL
-from pgha.validation import build_cluster
 from tests.testbed.hosts import STATE, SUBNETS, hosts, secrets_file, virtual_ip
 from tests.testbed.system import system_of
 

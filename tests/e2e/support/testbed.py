@@ -16,9 +16,9 @@ import yaml
 
 from chaos.target import wait_until
 from pgha.cluster import ETCDCTL
-from pgha.platforms import Platform
+from pgha.systems.platforms import Platform
+from pgha.systems.versions import Feature
 from pgha.tls import CA_FILE
-from pgha.versions import Feature
 from tests.e2e.support import deadlines
 from tests.testbed import control
 from tests.testbed.control import POOLED, RO, ROOT, RW

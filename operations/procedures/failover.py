@@ -1,0 +1,66 @@
+"""A promotion that the gate refuses, because a person accepts that commits may be lost."""
+
+from pyinfra import host
+from pyinfra.api import QuoteString, StringCommand
+
+from facts.patroni import PatroniStatus
+from operations import Commands, operation, run
+from operations.patroni.dynamic_config import look_at_members, patronictl, read_members
+from operations.patroni.early_failover import obstacle
+from operations.patroni.members import LOOK_HINT
+from operations.util.errors import report_errors
+from operations.util.reading import read
+from operations.util.run_state import once
+from operations.util.wait import wait_until
+from pgha.agents.early_failover.pre_promote import ACCEPTED, ACCEPTED_SECONDS
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.safety import PatroniMember, leader, plan_failover
+from pgha.text import sentence
+from pgha.wal import format_size
+
+
+@once
+@report_errors()
+def plan(cluster: Cluster, candidate: str | None) -> tuple[PatroniMember, list[PatroniMember]]:
+    """Return the new primary and all members, as they were when this run began."""
+    active = run.active_hosts()
+    name = next((m.name for m in cluster.postgres_members if m.name in active), None)
+    if name is None:
+        raise ClusterError("cannot fail over: no database host answers", "Bring one back.")
+    members = read(PatroniStatus, name, fresh=True, urls=cluster.rest_urls) or []
+    return plan_failover(members, candidate), members
+
+
+def consequences(node: Node, candidate: str | None) -> list[str]:
+    """Return what a person accepts."""
+    new, members = plan(node.cluster, candidate)
+    down = [member.name for member in members if member.replayed is None]
+    lines = [sentence(reason)] if (reason := obstacle(node)) else []
+    lines.append(f"{new.name} will become the primary.")
+    lines += [
+        f"{member.name} has {format_size((member.replayed or 0) - (new.replayed or 0))} more WAL,"
+        " whose commits will be lost."
+        for member in members
+        if (member.replayed or 0) > (new.replayed or 0) and member.timeline == new.timeline
+    ]
+    if down:
+        lines.append(f"Commits that are only on {' or '.join(down)} will be lost for good.")
+    return lines
+
+
+@operation("Promote the member, and accept the loss of commits")
+def promote(node: Node, candidate: str | None) -> Commands:
+    """Let the candidate pass the gate once, and ask Patroni to choose it."""
+    if plan(node.cluster, candidate)[0].name != node.name:
+        host.noop("another member becomes the primary")
+        return
+    names = map(QuoteString, (node.cluster.general.name, f"--candidate={node.name}"))
+    # patronictl fails if the candidate holds the lock already, or has to wait after a refusal.
+    request = patronictl(node.platform, "failover --force", *names)
+    yield StringCommand(f"runuser -u postgres -- touch {ACCEPTED} && {{", request, "|| true; }")
+    wait_until(
+        "a primary", lambda: leader(read_members(node.cluster) or []) is not None,
+        ACCEPTED_SECONDS, LOOK_HINT, look=lambda: look_at_members(node.cluster),
+    )  # fmt: skip
+    run.exit_with(0)  # pyinfra would report the lost host as a failure

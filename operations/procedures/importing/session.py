@@ -1,0 +1,175 @@
+"""A session in PostgreSQL that stays open: psql on a database host, fed over SSH."""
+
+import json
+import re
+import shlex
+import subprocess
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cache
+from typing import IO, Any, cast
+
+from facts import USUAL
+from operations import sessions
+from pgha import PROJECT
+from pgha.errors import ClusterError
+
+END = "pgha-end"
+LOCK_TIMEOUT, DEADLOCK = "55P03", "40P01"  # SQLSTATE
+# Other sessions wait behind a lock that is not granted yet. Autovacuum gives way after a second.
+LOCK_SECONDS = 2
+AGAIN = "Remove the cause, and run the same command again."
+# Values look the same on both sides, and no user's function replaces one of PostgreSQL.
+SETUP = r"""
+\set VERBOSITY verbose
+\set SHOW_CONTEXT never
+\pset null null
+SET client_encoding = UTF8; SET standard_conforming_strings = on; SET client_min_messages = error;
+SET search_path = pg_catalog; SET default_transaction_read_only = off; SET row_security = off;
+SET default_transaction_isolation = 'read committed'; SET synchronous_commit = on; SET jit = off;
+SET timezone = UTC; SET datestyle = ISO; SET intervalstyle = postgres; SET bytea_output = hex;
+SET extra_float_digits = 3; SET lc_monetary = 'C';
+SELECT set_config(name, '0', false) FROM pg_settings
+WHERE name IN ('idle_session_timeout', 'transaction_timeout');
+"""
+# Servers log the text of a statement, and show it in pg_stat_activity, but not its parameters. An
+# error would quote the statement in its context, so the handler raises the message alone.
+UNLOGGED = r"""
+SELECT FROM set_config('pgha.secret', convert_from(decode($1, 'hex'), 'UTF8'), false) \bind {} \g
+DO $$BEGIN EXECUTE current_setting('pgha.secret');
+EXCEPTION WHEN OTHERS THEN RAISE '%', SQLERRM USING ERRCODE = SQLSTATE; END$$;
+RESET pgha.secret;
+"""
+
+
+class SessionError(ClusterError):
+    """A statement has failed, or the connection; `code` is the SQLSTATE, or "" without one."""
+
+    def __init__(self, where: str, output: str) -> None:
+        error = re.search(r"\b[A-Z]+: +([0-9A-Z]{5}): (.*)(?:\nDETAIL: +(.*))?", output)
+        hint = re.search(r"^HINT: +(.*)", output, re.MULTILINE)
+        self.code = error[1] if error else ""
+        # The other lines of an error quote the statement.
+        first = re.search(r"(?:error|FATAL|sudo): (.*)|(.*)\s*\Z", output)
+        parts = error.groups()[1:] if error else first.groups() if first else ()
+        self.message = " ".join(" ".join(filter(None, parts)).split())
+        super().__init__(
+            f"{where}: {self.message or 'the connection was lost'}",
+            f"{hint[1]} {AGAIN}" if hint else AGAIN,
+        )
+
+
+@dataclass(frozen=True)
+class Tools:
+    """PostgreSQL's programs in the directory `bin` of a database host."""
+
+    host: str
+    bin: str
+
+    def command(self, program: str, *arguments: str) -> str:
+        return shlex.join([f"{self.bin}/{program}", *arguments])
+
+    def start(self, script: str, password: str = "") -> "subprocess.Popen[bytes]":
+        """Start a script as the user postgres. The password is the first line of its stdin."""
+        start = f"{USUAL}; IFS= read -r PGPASSWORD; export PGPASSWORD LC_ALL=C; set -o pipefail"
+        command = sessions.as_postgres("bash", "-c", f"{start}; {script}")
+        pipe = subprocess.PIPE
+        process = subprocess.Popen(
+            sessions.ssh(self.host, command), stdin=pipe, stdout=pipe, stderr=pipe
+        )
+        _write(process, password)
+        return process
+
+    def run(self, where: str, script: str, password: str = "") -> str:
+        """Return the output of a script; raises SessionError."""
+        process = self.start(script, password)
+        output, errors = process.communicate()
+        if process.returncode:
+            raise SessionError(where, errors.decode(errors="replace"))
+        return output.decode(errors="replace")
+
+
+class Session:
+    """psql ends at the first error, which releases all locks. The next statement starts it again.
+
+    + where: what errors begin with, such as "the source"
+    + setup: statements that run at each start
+    """
+
+    def __init__(
+        self, tools: Tools, where: str, conninfo: str, password: str = "", setup: Sequence[str] = ()
+    ) -> None:
+        self.where, self._tools, self._password = where, tools, password
+        self._psql = tools.command("psql", "-XAtqw", "-v", "ON_ERROR_STOP=1", "-d", conninfo)
+        self._setup = "\n".join([SETUP, *setup])
+        self._process: subprocess.Popen[bytes] | None = None
+        self._is_busy = False
+
+    def send(self, sql: str) -> None:
+        """Start statements; `receive` waits for them. So both sides can work at the same time."""
+        if self._is_busy:  # after Ctrl-C, or an error of the other side
+            self.close()
+        if self._process is None:
+            self._process = self._tools.start(f"exec {self._psql}", self._password)
+            self.run(self._setup)
+        self._is_busy = True
+        _write(self._process, f"{sql};\n\\echo {END}")
+
+    def receive(self) -> str:
+        """Return the last line that the statements have printed; raises SessionError."""
+        process = cast("subprocess.Popen[bytes]", self._process)
+        last = ""
+        while line := cast(IO[bytes], process.stdout).readline().decode(errors="replace"):
+            if line == f"{END}\n":
+                self._is_busy = False
+                return last
+            last = line
+        errors = cast(IO[bytes], process.stderr).read().decode(errors="replace")
+        self.close()
+        raise SessionError(self.where, errors)
+
+    def run(self, sql: str) -> str:
+        self.send(sql)
+        return self.receive()
+
+    def run_secret(self, statement: str) -> None:
+        """Run a statement that contains a password."""
+        self.run(UNLOGGED.format(statement.encode().hex()))
+
+    def try_to_lock(self, sql: str) -> bool:
+        """Begin a transaction with statements that lock a table; return False if it is busy."""
+        try:
+            self.run(f"BEGIN; SET LOCAL lock_timeout = '{LOCK_SECONDS}s'; {sql}")
+        except SessionError as error:
+            if error.code not in (LOCK_TIMEOUT, DEADLOCK):
+                raise
+            return False
+        return True
+
+    def value(self, query: str) -> Any:
+        """Return the one value that a query returns, or None."""
+        return json.loads(self.run(f"SELECT to_jsonb(({query}))"))
+
+    def rows(self, query: str) -> list[Any]:
+        """Return each row of a query as a dictionary."""
+        return self.value(f"SELECT jsonb_agg(result) FROM ({query}) result") or []
+
+    def close(self) -> None:
+        if self._process:
+            self._process.kill()
+            self._process.wait()
+        self._process, self._is_busy = None, False
+
+
+def _write(process: "subprocess.Popen[bytes]", line: str) -> None:
+    stdin = cast(IO[bytes], process.stdin)
+    with suppress(BrokenPipeError):  # its stderr has the reason
+        stdin.write(f"{line}\n".encode())
+        stdin.flush()
+
+
+@cache
+def query(name: str) -> str:
+    """Return the SQL in a file of templates/import."""
+    return (PROJECT / "templates" / "import" / f"{name}.sql").read_text()

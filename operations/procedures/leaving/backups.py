@@ -1,0 +1,73 @@
+"""The backups of a cluster that is destroyed: they are set aside, or deleted."""
+
+from pyinfra import host, state
+from pyinfra.api import QuoteString, StringCommand
+
+from facts.as_owner import AS_OWNER
+from operations import Commands, operation, run
+from operations.pgbackrest import hosts, repositories
+from operations.procedures.leaving import traces
+from operations.procedures.leaving.services import remove_command, rmdir_command
+from operations.procedures.restore.plan import stamp
+from pgha.cluster import Cluster, Node
+from pgha.settings.repositories import Posix
+
+# Runs in a repository, with the stanza and the new directory as arguments.
+MOVE = (
+    'cd "$3" && for kind in archive backup; do [ -e "$kind/$1" ] || continue;'
+    ' mkdir -p -m 750 "$2" "$2/$kind" && mv "$kind/$1" "$2/$kind/" || exit 1;'
+    ' rmdir "$kind" 2>/dev/null; done; true'
+)
+
+
+def elsewhere(cluster: Cluster) -> dict[int, str]:
+    """Return the repositories that are no directories of the repository host, by number."""
+    numbered = repositories.by_number(cluster).items()
+    return {number: each.name for number, each in numbered if not isinstance(each, Posix)}
+
+
+def _patterns(cluster: Cluster, directory: str) -> list[str]:
+    return [f"{directory}/{kind}/{cluster.stanza}" for kind in ("archive", "backup")]
+
+
+@operation("Set the backups aside")
+def set_aside(node: Node) -> Commands:
+    """Move the backups to a directory that is a repository of its own, within the old one.
+
+    A new cluster of the same name has another database, whose WAL the old stanza would refuse.
+    """
+    cluster, name = node.cluster, f"destroyed-{stamp()}"
+    for directory in repositories.local_directories(cluster):
+        if traces.matching(_patterns(cluster, directory)):
+            words = (MOVE, "sh", cluster.stanza, name, f"{directory}/")
+            yield StringCommand(f"{AS_OWNER}as_owner sh -c", *map(QuoteString, words))
+        else:
+            host.noop(f"{directory} has no backups")
+        kept = traces.matching([f"{directory}/destroyed-*Z/backup"]) if state.is_executing else []
+        for path in kept:
+            run.report(f"The backups stay in {path.removesuffix('/backup')} on {node.name}.")
+
+
+@operation("Delete the backups")
+def delete(node: Node) -> Commands:
+    """Delete this cluster's backups in all repositories, also those that were set aside before."""
+    cluster, directories = node.cluster, repositories.local_directories(node.cluster)
+    others = elsewhere(cluster) if node.is_repository else {}
+    if others and traces.matching([], [hosts.CONFIG]):
+        yield hosts.pgbackrest_command(cluster, "stop --force")
+        for number in others:
+            yield hosts.pgbackrest_command(cluster, f"--repo={number} --force stanza-delete")
+        yield hosts.pgbackrest_command(cluster, "start")
+    elif others and state.is_executing:
+        names = ", ".join(others.values())
+        run.report(f"{node.name} no longer has the keys of {names}: delete any backups there.")
+    places = [each for path in directories for each in (path, f"{path}/destroyed-*Z")]
+    stanzas = traces.matching([path for place in places for path in _patterns(cluster, place)])
+    # One of these is empty if its backups were moved back.
+    aside = traces.matching([f"{path}/destroyed-*Z" for path in directories])
+    if not (stanzas or aside):
+        host.noop("there are no backups on this host")
+        return
+    kinds = [path.rpartition("/")[0] for path in stanzas]
+    above = sorted({*aside, *(path.rpartition("/")[0] for path in kinds)}, reverse=True)
+    yield StringCommand(remove_command(stanzas), "&&", rmdir_command([*kinds, *above]))

@@ -1,0 +1,107 @@
+"""Where deploys leave files on a host, by the service that they belong to."""
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from fnmatch import fnmatch
+
+from facts.footprint import MatchingPaths
+from operations import haproxy, keepalived, pgbouncer, system
+from operations.etcd import members as etcd
+from operations.monitoring import server as prometheus
+from operations.packages import apt
+from operations.patroni import early_failover, failover_slots, site
+from operations.pgbackrest import clones, hosts, repositories
+from operations.pgbackrest.repositories import UNITS
+from operations.util.errors import readable
+from operations.util.reading import read
+from pgha.cluster import ETCDCTL, Node
+from pgha.procedures import adopt
+from pgha.procedures.upgrade import major
+from pgha.tls import DIRECTORY
+
+# The rest of a host. It comes last, since PostgreSQL archives its last WAL with these files.
+HOST = "host"
+# The parts of a host in the order in which they stop: first what would report or route to the rest.
+PARTS = ("monitoring", "haproxy", "pgbackrest", "postgres", "etcd", HOST)
+# What the test of a major upgrade leaves beside the restored copy.
+UPGRADE_TEST = ("upgrade-test*", "pg_upgrade.out", "delete_old_cluster.sh", "update_extensions.sql")
+
+
+@dataclass(frozen=True)
+class Traces:
+    """The shell patterns of a part's paths.
+
+    + managed: files that are this project's only if they have its header
+    + own: paths that no other software uses
+    """
+
+    managed: tuple[str, ...]
+    own: tuple[str, ...] = ()
+
+
+def of(node: Node) -> dict[str, Traces]:
+    """Return the traces of each of PARTS."""
+    platform, grafana = node.platform, prometheus.GRAFANA
+    environment, home = platform.etcd_environment, platform.postgres_home
+    monitoring = ("*prometheus*", "*_exporter", "alertmanager")
+    return {
+        "monitoring": Traces(
+            (*(f"{UNITS}/{name}.service.d/pgha.conf" for name in monitoring), prometheus.CONFIG,
+             f"{UNITS}/pgbouncer.service.d/*exporter.conf"),
+            (prometheus.RULES, prometheus.PAGES, "/var/lib/prometheus/pgha", f"{grafana}/pgha",
+             f"{grafana}/provisioning/*/pgha.yml",
+             f"{node.cluster.pgbackrest.metrics_path}/pgha_*.prom"),
+        ),
+        "haproxy": Traces(
+            (keepalived.DROP_IN, pgbouncer.DROP_IN, haproxy.DROP_IN, keepalived.CONFIG,
+             pgbouncer.CONFIG, haproxy.CONFIG, f"{UNITS}/{pgbouncer.PAUSE_UNIT}",
+             pgbouncer.PAUSE_SCRIPT),
+            (f"{DIRECTORY}/pgbouncer", haproxy.LOST_PRIMARY, "/run/haproxy-admin.sock"),
+        ),
+        "pgbackrest": Traces(
+            (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*"),
+            (repositories.KEYS, clones.HOME,
+             *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
+             "/var/lib/systemd/timers/stamp-pgbackrest-backup*@*.timer",
+             "/var/lib/systemd/timers/stamp-pgha-check@*.timer"),
+        ),
+        "postgres": Traces(
+            (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
+             failover_slots.UNIT_FILE, early_failover.UNIT_FILE, hosts.SERVER_UNIT,
+             f"{UNITS}/{major.UNIT}", site.UNIT_FILE),
+            (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
+             f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
+             major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE,
+             early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site"),
+        ),
+        "etcd": Traces(
+            (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)
+        ),
+        HOST: Traces(
+            (f"{UNITS}/pgha-*", hosts.CONFIG, "/usr/local/bin/pgha-*",
+             "/usr/local/sbin/pgha-*", "/etc/ssh/ssh_config.d/*-pgha*", system.SYSCTL,
+             system.JOURNALD, system.LOGIND, system.WATCHDOG, *system.UPDATE_TOOLS,
+             apt.NO_MAIN_CLUSTER.path, apt.PGDG_SOURCES),
+            ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY),
+        ),
+    }  # fmt: skip
+
+
+def find(node: Node, parts: Collection[str]) -> list[str]:
+    """Return the paths of some parts that this host has, also what a failed deploy has staged."""
+    traces = [each for part, each in of(node).items() if part in parts]
+    own = [pattern for each in traces for pattern in each.own]
+    managed = [pattern for each in traces for pattern in each.managed]
+    return matching(own, [*managed, *(f"{pattern}.pgha-new" for pattern in managed)])
+
+
+def matching(patterns: Collection[str], managed: Collection[str] = ()) -> list[str]:
+    """Return the paths of this host that match, as they are now."""
+    paths = read(MatchingPaths, fresh=True, patterns=[*patterns], managed=[*managed])
+    return readable(paths, "the files of the cluster")
+
+
+def units(paths: Collection[str]) -> list[str]:
+    """Return the units that these files define or take over; a template ends with "@.service"."""
+    names = (path.removeprefix(f"{UNITS}/").removesuffix(".d/pgha.conf") for path in paths)
+    return [n for n in names if "/" not in n and (fnmatch(n, "*.service") or fnmatch(n, "*.timer"))]

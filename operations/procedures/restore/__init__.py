@@ -1,0 +1,110 @@
+"""Point-in-time recovery of the whole cluster, in place, and its undo.
+
+No data can be lost: a restore renames old data directories and never deletes one. `tables` restores
+single tables instead, and does not change the cluster.
+"""
+
+from operations import checks, patroni, pgbouncer, postgresql, run
+from operations.monitoring import exporters
+from operations.patroni import dynamic_config
+from operations.postgresql import databases
+from operations.procedures.restore import finish, members, recover, undo
+from operations.procedures.restore.plan import RestorePlan
+from pgha.cluster import Node
+from pgha.secrets import Secrets
+
+
+def deploy(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+    """Restore the cluster as planned, or put its old data back if the plan is an undo.
+
+    The run can be interrupted at any point. The next run follows the same plan, and each step skips
+    what is already done.
+    """
+    _recover(node, plan)
+    _replace_database(node, secrets, plan)
+    _recreate_replicas(node, secrets, plan)
+    _finish(node, secrets, plan)
+
+
+def cancel(node: Node, secrets: Secrets) -> None:
+    """Cancel a restore that has not stopped the primary yet."""
+    if node.is_postgres:
+        undo.cancel(node=node)
+        patroni.members.wait_healthy(node=node)
+    run.barrier("check the cluster")
+    checks.deploy(node, secrets)
+
+
+def _recover(node: Node, plan: RestorePlan) -> None:
+    """Restore a backup beside the data and recover it to the target, while the cluster runs.
+
+    If the target cannot be reached, the run ends here, and no member was stopped. An undo has its
+    data already, and needs nothing from the archive.
+    """
+    run.barrier("restore, while the cluster runs")
+    if node.is_postgres:
+        recover.write_plan(node=node, plan=plan)
+    if node.is_repository and not plan.is_undo:
+        recover.flush_wal(
+            node=node, repository=plan.repository, is_same_database=not plan.replaces_database
+        )
+    run.barrier("recover to the target")
+    if node.is_postgres and not plan.is_undo:
+        recover.recover_to_target(node=node, plan=plan)
+
+
+def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+    """Stop every member, then start the restored database as the primary."""
+    run.barrier("stop the cluster")
+    if node.is_postgres:
+        members.stop(node=node, plan=plan, role="replicas")
+        members.stop(node=node, plan=plan, role="primary")
+    run.barrier("every member is stopped")
+    if node.is_etcd:
+        members.clear_dcs(node=node, plan=plan)
+    run.barrier("start the restored database")
+    if node.is_postgres:
+        recover.promote(node=node, plan=plan)
+        members.swap_data(node=node, plan=plan)
+        finish.wait_for_primary(node=node, plan=plan)
+    if node.name == plan.host:
+        # A restored database still has its old passwords.
+        postgresql.set_system_passwords(node=node, secrets=secrets, has_replicas=False)
+        dynamic_config.reconcile(node=node)
+        dynamic_config.wait_applied(node=node)
+
+
+def _recreate_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+    """Back up the restored database, and re-create the replicas from that backup."""
+    run.barrier("back it up")
+    if node.is_repository:
+        finish.upgrade_stanza(node=node, plan=plan)
+        finish.take_full_backup(node=node, plan=plan)
+    run.barrier("re-create the replicas")
+    if node.is_postgres:
+        members.rebuild_replicas(node=node, plan=plan)
+        patroni.members.wait_healthy(node=node)
+        databases.apply(node=node, secrets=secrets, drop=False)
+        pgbouncer.grant_auth_query(node=node)
+        if node.cluster.monitors:
+            exporters.create_role(node=node)
+    if node.name == plan.host:
+        dynamic_config.restart_pending(node=node)
+
+
+def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+    """Remove the plan from every host, then check the cluster.
+
+    The restored host is last. If an undo moves no data, only that host's files show that it is
+    done. Without them, a run that continues the undo would stop the cluster again.
+    """
+    run.barrier("finish")
+    if node.is_repository:
+        finish.start_missed_checks(node=node)
+    if node.is_postgres and node.name != plan.host:
+        finish.finish(node=node, plan=plan)
+    run.barrier("print the result")
+    if node.name == plan.host:
+        finish.finish(node=node, plan=plan)
+    run.barrier("check the cluster")
+    checks.deploy(node, secrets)

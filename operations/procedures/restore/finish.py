@@ -1,0 +1,161 @@
+"""After the promotion: wait for the primary, take its first backup, and report the result."""
+
+from datetime import UTC, datetime
+
+from pyinfra import host, state
+from pyinfra.api import QuoteString, StringCommand
+
+from facts.as_owner import AS_OWNER
+from facts.patroni import PatroniStatus
+from facts.pgbackrest import PgbackrestInfo
+from facts.restorable import RestorableBackups
+from facts.restore import RecoveryLog
+from operations import Commands, operation, run
+from operations.patroni import dynamic_config
+from operations.patroni.members import wait_for_member
+from operations.pgbackrest import hosts as pgbackrest
+from operations.pgbackrest.restore_test import first_checks
+from operations.procedures.restore.plan import (
+    STAMP,
+    RestorePlan,
+    is_restored_host,
+    progress_of,
+    restored_dir,
+    runs_restored,
+    work_dir,
+)
+from operations.procedures.restore.recover import SCRIPT, UNIT
+from operations.util import units
+from operations.util.reading import read
+from operations.util.screen import say
+from operations.util.wait import retry
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.safety import leader
+from pgha.text import fields
+
+
+@operation("Wait for the primary")
+def wait_for_primary(node: Node, plan: RestorePlan) -> None:
+    """Wait until a member with the restored database is the primary.
+
+    That is the restored host. If this run continues an interrupted restore, it can also be a
+    replica that has taken over since then.
+    """
+
+    def has_primary() -> bool:
+        primary = leader(dynamic_config.read_members(node.cluster) or [])
+        return primary is not None and (
+            primary.name == plan.host or runs_restored(node, plan, primary.name)
+        )
+
+    if state.is_executing and is_restored_host(plan):
+        wait_for_member(node, "a primary", has_primary)
+    host.noop("the restored database has a primary")
+
+
+@operation("Run stanza-upgrade")
+def upgrade_stanza(node: Node, plan: RestorePlan) -> Commands:
+    """Make the stanza accept a database with another system identifier."""
+    if not plan.replaces_database:
+        host.noop("it is the same database")
+        return
+    info = read(PgbackrestInfo, fresh=True, stanza=node.cluster.stanza)
+    # Repository 1 is new if it was lost with the database.
+    command = "stanza-create" if info and not info["stanza"] else "stanza-upgrade"
+    # The primary's archive-push fails until this is done, and holds the stanza's lock meanwhile.
+    yield retry(pgbackrest.pgbackrest_command(node.cluster, command), tries=60)
+
+
+@operation("Take a full backup")
+def take_full_backup(node: Node, plan: RestorePlan) -> Commands:
+    """Take a full backup of the new timeline, to re-create the replicas from.
+
+    An older backup may have ended after the recovery target. A replica from it would have WAL that
+    the new timeline does not have, and could not follow the primary.
+    """
+    if state.is_executing:
+        repository = read(RestorableBackups, fresh=True, stanza=node.cluster.stanza)
+        if repository is None:
+            raise ClusterError(
+                f"could not read the backups on {host.name}",
+                "Run `pgbackrest info` there to see why, then run this again to continue.",
+            )
+        timeline = _new_timeline(node.cluster, plan)
+        backups = repository["backups"]
+        if any(b.label.endswith("F") and b.timeline >= timeline for b in backups):
+            host.noop("the new timeline already has a full backup")
+            return
+        say("taking a full backup of the new timeline")
+    yield from units.run("pgbackrest-backup@full.service")
+
+
+def _new_timeline(cluster: Cluster, plan: RestorePlan) -> int:
+    """Return the timeline of the promotion, or the lowest that it can be if its log is missing."""
+    log = read(RecoveryLog, on=plan.host, work_dir=work_dir(cluster))
+    return int((log or {}).get("timeline") or plan.highest + 1)
+
+
+@operation("Start the missed checks of the backups")
+def start_missed_checks(node: Node) -> Commands:
+    """Repeat a check that failed while PostgreSQL was stopped, and start those of new hosts."""
+    unit = "pgha-check@archive.service"
+    yield StringCommand(f"! systemctl -q is-failed {unit} || systemctl start {unit} || true")
+    yield StringCommand(f"{AS_OWNER}{first_checks(node.cluster)}")
+
+
+@operation("Remove the restore plan")
+def finish(node: Node, plan: RestorePlan) -> Commands:
+    """Remove the plan and its files, and print the result on the restored host."""
+    if state.is_executing and is_restored_host(plan):
+        run.report("\n".join(report(node, plan)))
+    yield remove_plan(node.cluster)
+
+
+def remove_plan(cluster: Cluster) -> StringCommand:
+    """Return a command that removes the plan of a restore and its files, but never old data."""
+    work = work_dir(cluster)
+    # The plan comes first. If this is interrupted, the next restore removes the other files.
+    return StringCommand(
+        f"{AS_OWNER}systemctl stop 'pgha-restore@*.service' && as_owner rm -f",
+        QuoteString(f"{work}/plan"), "&& rm -f", UNIT, SCRIPT, "&& systemctl daemon-reload",
+        "&& as_owner rm -rf", QuoteString(restored_dir(cluster)), QuoteString(work),
+    )  # fmt: skip
+
+
+def report(node: Node, plan: RestorePlan) -> list[str]:
+    """Return the lines that describe a finished restore. Runs on the restored host."""
+    cluster, old_data = node.cluster, plan.old_data(node.cluster)
+    log = read(RecoveryLog, work_dir=work_dir(cluster)) or {}
+    members = read(PatroniStatus, fresh=True, urls=cluster.rest_urls) or []
+    timelines = {member.name: member.timeline for member in members}
+    began = datetime.strptime(plan.stamp, STAMP).replace(tzinfo=UTC)
+    minutes, seconds = divmod(int((datetime.now(UTC) - began).total_seconds()), 60)
+    rows = [
+        ("backup", log.get("label")),
+        ("last commit", log.get("last")),
+        ("stopped", log.get("stopped")),
+        ("LSN", log.get("lsn")),
+        ("timeline", f"{timelines.get(plan.host) or 'unknown'}, before: {plan.highest}"),
+        ("duration", f"{minutes} min {seconds} s"),
+    ]
+    if disabled := log.get("disabled"):
+        rows.append(("disabled", f"{disabled}; docs/clone.md says why"))
+    if subscriptions := log.get("subscriptions"):
+        rows.append(("incomplete", f"subscriptions {subscriptions}, see docs/restore.md"))
+    keepers = [
+        member.name
+        for member in cluster.postgres_members
+        if old_data in progress_of(member.name, node)["directories"]
+    ]
+    if keepers:
+        rows.append(("old data", f"{old_data} on {', '.join(keepers)}, until you remove it"))
+        rows.append(("to undo", f"day2/restore_undo.py --data target={plan.stamp}"))
+    target = "" if plan.is_undo else f" to {plan.target}"
+    return [
+        "",
+        f"{plan.title(cluster)}{target} is done",
+        *fields((name, value) for name, value in rows if value),
+        "  The health checks follow. If one fails, fix the cause and run verify.py. Do not run",
+        "  this again: another restore would lose all changes since this one.",
+    ]

@@ -1,0 +1,239 @@
+"""Plan a restore: where to restore from, on which host, and what is lost.
+
+Whatever would make the restore fail or overwrite something is refused here, while the cluster runs
+unchanged.
+"""
+
+from collections.abc import Callable, Mapping
+from datetime import UTC, datetime
+
+from facts.etcd import EtcdHealth
+from facts.patroni import PatroniConfig, PatroniStatus
+from facts.restorable import Restorable, RestorableBackups
+from facts.restore import RestoreState
+from operations import run
+from operations.preflight.confirm import require_confirmation
+from operations.procedures.restore.plan import (
+    RestorePlan,
+    all_progress,
+    restored_dir,
+    stamp,
+    unfinished_plan,
+)
+from operations.procedures.restore.source import (
+    BackupSource,
+    abandoned,
+    own_repository,
+    read_repository,
+    read_tablespaces,
+)
+from operations.util.errors import report_errors
+from operations.util.reading import read
+from operations.util.run_state import once
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.procedures.restore.pitr import (
+    RESTORE_BY_HAND,
+    RecoveryPath,
+    backup_arguments,
+    find_path,
+    skip_tablespaces,
+)
+from pgha.procedures.restore.targets import TARGET_HINT, parse_target
+from pgha.safety import leader
+from pgha.settings.repositories import MAIN
+from pgha.text import fields
+
+# Why a data directory cannot be moved aside, by `RestoreState.immovable`.
+IMMOVABLE = {
+    "mount": "is a mount point or a link, which cannot be renamed",
+    "tablespace": "has tablespaces, which would be overwritten",
+}
+
+
+# --- the plan of this run ---------------------------------------------------------------------
+
+
+@report_errors()
+def plan_of_run(node: Node, find_source: Callable[[], BackupSource]) -> RestorePlan:
+    """Return the confirmed plan of this run, which may continue an earlier one.
+
+    + find_source: returns the repository for a new restore; may raise ClusterError
+    """
+    target = run.options().target
+    if not target:
+        raise ClusterError("no recovery target", TARGET_HINT)
+
+    def make_plan(hosts: Mapping[str, RestoreState]) -> tuple[RestorePlan, list[str]]:
+        if unfinished := unfinished_plan(hosts):
+            return _continue_plan(node.cluster, target, unfinished)
+        return new_plan(node.cluster, target, hosts, find_source())
+
+    return confirm_plan(node, make_plan)
+
+
+@once
+def confirm_plan(
+    node: Node, make_plan: Callable[[Mapping[str, RestoreState]], tuple[RestorePlan, list[str]]]
+) -> RestorePlan:
+    """Make the plan for all hosts, print its summary, and ask for confirmation.
+
+    + make_plan: returns the plan and its summary; may raise ClusterError
+    """
+    hosts = all_progress(node)
+    _refuse_paused(node.cluster)
+    plan, summary = make_plan(hosts)
+    if plan.host:  # "" if an undo only cancels a restore: it stops no member
+        _refuse_without_quorum(node.cluster)
+    require_confirmation(node.cluster.general.name, ["", *summary])
+    return plan
+
+
+def _continue_plan(
+    cluster: Cluster, target: str, plan: RestorePlan
+) -> tuple[RestorePlan, list[str]]:
+    if plan.target == target:
+        return plan, [f"{plan.title(cluster)} to {target} continues (begun {plan.stamp})"]
+    if plan.is_undo:
+        raise ClusterError(
+            f"an undo was begun {plan.stamp} and is not finished",
+            "Run day2/restore_undo.py to continue it.",
+        )
+    raise ClusterError(
+        f"a restore to {plan.target} was begun {plan.stamp} and is not finished",
+        f"Continue it with --data target='{plan.target}', or cancel it with day2/restore_undo.py.",
+    )
+
+
+def _refuse_paused(cluster: Cluster) -> None:
+    for member in cluster.postgres_members:  # a stopped Patroni does not answer
+        config = read(PatroniConfig, on=member.name, url=cluster.rest_url(member))
+        if config is not None and config.get("pause"):
+            raise ClusterError(
+                "Patroni is paused and would not start the restored database",
+                "Run `patronictl resume` first.",
+            )
+
+
+def _refuse_without_quorum(cluster: Cluster) -> None:
+    """Refuse to stop members while etcd has no quorum: none of them could become primary again."""
+    active = run.active_hosts()
+    for member in cluster.etcd_members:
+        if member.name in active:
+            health = read(EtcdHealth, on=member.name, endpoints=cluster.etcd_endpoints)
+            if any((health or {}).values()):  # a member is healthy only with a quorum
+                return
+    raise ClusterError(
+        "etcd has no quorum, and Patroni could not start a primary without it",
+        'Run verify.py to see why. See "etcd has lost its quorum" in docs/etcd.md.',
+    )
+
+
+# --- a new restore ----------------------------------------------------------------------------
+
+
+def new_plan(
+    cluster: Cluster, target: str, hosts: Mapping[str, RestoreState], source: BackupSource
+) -> tuple[RestorePlan, list[str]]:
+    """Return the plan of a new restore and its summary; or raise ClusterError."""
+    for name, progress in hosts.items():
+        if progress["immovable"]:
+            problem = IMMOVABLE[progress["immovable"]]
+            raise ClusterError(
+                f"{cluster.postgresql.data_dir} on {name} {problem}", RESTORE_BY_HAND
+            )
+    recovery_target = parse_target(target)
+    backups, archive = read_repository(source, recovery_target)
+    _refuse_earlier_database(cluster, source, backups)
+    is_other = _is_other_database(cluster, backups["system"], hosts)
+    _require_main_repository(cluster, creates_stanza=is_other and not source.config)
+    path = find_path(recovery_target, backups["backups"], archive, backups["now"])
+    path = skip_tablespaces(path, read_tablespaces(source, path))
+    needed_mib = _require_space(cluster, path, hosts)
+    directories = [d for progress in hosts.values() for d in progress["directories"].values()]
+    plan = RestorePlan(
+        target=target,
+        stamp=stamp(),
+        # Only one host can read the repository of another cluster.
+        host=source.host if source.config else _choose_host(cluster),
+        source=restored_dir(cluster),
+        backups=backup_arguments(path.backups),
+        timeline=path.timeline,
+        highest=max([archive.newest_timeline, *(d["timeline"] for d in directories)]),
+        repository=source.number,
+        origin=source.stanza if source.config else "",
+        is_other_database=is_other,
+    )
+    backup = path.backups[0]
+    older = f", or one of {len(path.backups) - 1} older backups" if len(path.backups) > 1 else ""
+    names = ", ".join(hosts)
+    ended = f"{datetime.fromtimestamp(backup.stop_time, UTC):%Y-%m-%d %H:%M:%S} UTC"
+    lost = "everything in this cluster" if plan.origin else "everything committed after the target"
+    rows = [
+        ("from", f"backup {backup.label} ({ended}) of {source.name}{older}"),
+        ("timeline", str(plan.timeline)),
+        ("primary", f"{plan.host}; the replicas are re-created from it"),
+        ("disk space", f"{needed_mib} MiB on each of {names}"),
+        ("old data", f"kept in {plan.old_data(cluster)} on each of them"),
+        ("lost", f"{lost}; only the old data still has it"),
+    ]
+    rows += [("note", note) for note in abandoned(recovery_target, path, archive)]
+    if plan.is_other_database:
+        rows.insert(0, ("replaces", "another database, which is running now"))
+    return plan, [f"{plan.title(cluster)} to {recovery_target}", *fields(rows)]
+
+
+def _refuse_earlier_database(cluster: Cluster, source: BackupSource, backups: Restorable) -> None:
+    """Refuse backups of another major version, and those of an archive that has been closed."""
+    version = backups["version"]
+    is_earlier = backups["database"] < len(backups["systems"]) and not source.config
+    if is_earlier or version not in (0, cluster.postgresql.version):
+        raise ClusterError(
+            f"the target belongs to another database, of PostgreSQL {version}",
+            'See "Restore a backup from before the upgrade" in docs/upgrades.md.',
+        )
+
+
+def _require_main_repository(cluster: Cluster, creates_stanza: bool) -> None:
+    """Refuse a restore from any repository if the restored database cannot be backed up.
+
+    + creates_stanza: the restore replaces the empty cluster on new hosts, which has none
+    """
+    main = own_repository(cluster, MAIN).read(RestorableBackups)
+    if main is None or not (main["stanza"] or creates_stanza):
+        problem = "has no stanza" if main else "could not be read"
+        raise ClusterError(
+            f"repository {MAIN} {problem}, and the restored database is backed up there first",
+            'See "The repository is lost" in docs/backups.md.',
+        )
+
+
+def _is_other_database(cluster: Cluster, system: str, hosts: Mapping[str, RestoreState]) -> bool:
+    """Return whether a member has another system identifier than the backups."""
+    data = cluster.postgresql.data_dir
+    directories = [progress["directories"] for progress in hosts.values()]
+    return any(d[data]["system"] not in ("", system) for d in directories if data in d)
+
+
+def _require_space(cluster: Cluster, path: RecoveryPath, hosts: Mapping[str, RestoreState]) -> int:
+    """Return the MiB that each host needs for a second copy of the data."""
+    size = max(backup.size for backup in path.backups) >> 20
+    needed = size + size // 10 + cluster.postgresql.min_free_mib
+    data = cluster.postgresql.data_dir
+    for name, progress in hosts.items():
+        if progress["free_mib"] < needed:
+            raise ClusterError(
+                f"{name} has {progress['free_mib']} MiB free beside {data}, but a second copy of"
+                f" the data needs {needed} MiB",
+                "Enlarge that file system, or remove the old data of earlier restores:"
+                f" {data}.before-*",
+            )
+    return needed
+
+
+def _choose_host(cluster: Cluster) -> str:
+    """Return a streaming replica, which clients need less than the primary, or any member."""
+    first = cluster.postgres_members[0].name
+    members = read(PatroniStatus, on=first, urls=cluster.rest_urls) or []
+    replicas = [member.name for member in members if member.is_healthy and not member.is_leader]
+    return replicas[0] if leader(members) and replicas else first

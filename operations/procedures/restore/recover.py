@@ -1,0 +1,187 @@
+"""Recover the restored database to its target, and promote it.
+
+The script pgha-restore does both outside the data directory. It runs in a systemd unit, which
+continues if this run is interrupted.
+"""
+
+from pyinfra import host, state
+from pyinfra.api import QuoteString, StringCommand
+
+from facts.archive import ArchivedSegment
+from facts.as_owner import AS_OWNER
+from facts.restorable import ArchiveListing
+from operations import Commands, operation, postgresql
+from operations.pgbackrest.clones import SOURCE_CONFIG
+from operations.procedures.restore.plan import (
+    RestorePlan,
+    is_restored_host,
+    is_swapped,
+    progress_of,
+    read_plan,
+    restored_dir,
+    work_dir,
+)
+from operations.util import files, units
+from operations.util.files import Directory, File
+from operations.util.reading import read
+from operations.util.screen import say
+from operations.util.wait import wait_until
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.postgres import patroni_config
+from pgha.procedures.restore.targets import Target, parse_target
+
+ARCHIVED_SECONDS = 120.0
+SCRIPT = "/usr/local/sbin/pgha-restore"
+UNIT = "/etc/systemd/system/pgha-restore@.service"
+
+
+@operation("Write the restore plan")
+def write_plan(node: Node, plan: RestorePlan) -> Commands:
+    """Write the plan, and on the restored host the script that follows it."""
+    progress = progress_of(host.name, node)
+    work = work_dir(node.cluster)
+    earlier = read_plan(progress["plan"]) if progress["plan"] else None
+    is_new = earlier is None or (plan.is_undo and not earlier.is_undo)
+    if not is_new and earlier != plan:
+        raise ClusterError(
+            f"{host.name} has the plan of another restore, started at the same time",
+            "Find out who started it. Only one of you can continue.",
+        )
+    desired: list[File | Directory] = [
+        Directory(work, "postgres", "postgres", "700"),
+        File(f"{work}/plan", f"{plan.text}\n", "postgres", "postgres", "600"),
+    ]
+    if is_restored_host(plan) and (is_new or not progress["mark"].startswith("promoted")):
+        desired += script_files(node, plan, plan.timeline, plan.highest)
+        if plan.backups and (is_new or not is_swapped(node.cluster, plan, progress)):
+            desired.insert(1, Directory(plan.source, "postgres", "postgres", "700"))
+    changed = files.differing(desired, files.read(desired))
+    if is_new:
+        # Remove what a finished or canceled restore left, but no former data directory. The plan of
+        # a canceled restore stays until the new one replaces it: without a plan, a deploy would
+        # start this member although the cluster is stopped.
+        leftovers = [QuoteString(f"{work}/{name}") for name in ("mark", "log", "now")]
+        yield StringCommand(
+            f"{AS_OWNER}systemctl stop 'pgha-restore@*.service' && as_owner rm -f", *leftovers,
+            "&& as_owner rm -rf", QuoteString(restored_dir(node.cluster)),
+        )  # fmt: skip
+        changed = desired
+    if not changed:
+        host.noop("the plan is already written")
+    yield from files.write(changed, "systemctl daemon-reload")
+
+
+@operation("Archive all WAL")
+def flush_wal(node: Node, repository: int = 1, is_same_database: bool = True) -> None:
+    """Archive everything that the primary has committed, if there is a primary.
+
+    This also commits a transaction: recovery to a point in time ends only at a later commit.
+
+    + repository: the number of the repository that must have the WAL
+    + is_same_database: whether the restore may need WAL of the running cluster
+    """
+    if not is_same_database:
+        host.noop("the restore does not need this cluster's WAL")
+        return
+    segment = postgresql.switch_wal(node) if state.is_executing else None
+    if segment:
+        stanza = node.cluster.stanza
+        wait_until(
+            f"{segment} to arrive in the repository",
+            lambda: bool(
+                read(ArchivedSegment, stanza=stanza, segment=segment, repository=repository)
+            ),
+            ARCHIVED_SECONDS,
+            "Run verify.py to see why archiving fails.",
+        )
+    host.noop("all WAL is archived" if segment else "no primary answers")
+
+
+@operation("Restore a backup beside the data and recover it to the target")
+def recover_to_target(node: Node, plan: RestorePlan) -> Commands:
+    """Restore a backup beside the data and recover it to the target. The cluster keeps running."""
+    progress = progress_of(host.name, node)
+    if not is_restored_host(plan):
+        host.noop(f"runs only on {plan.host}")
+        return
+    is_recovered = progress["mark"].startswith(("reached", "promoted"))
+    if is_recovered or is_swapped(node.cluster, plan, progress):
+        host.noop("already recovered to the target")
+        return
+    say(f"this may take long; to watch it: `journalctl -fu pgha-restore@recover` on {host.name}")
+    yield from _run_step(node.cluster, "recover")
+
+
+@operation("Promote the restored database")
+def promote(node: Node, plan: RestorePlan) -> Commands:
+    """Promote the restored database to an unused timeline, and shut it down."""
+    cluster, progress = node.cluster, progress_of(host.name, node)
+    if not is_restored_host(plan):
+        host.noop(f"runs only on {plan.host}")
+        return
+    if progress["mark"].startswith("promoted") or is_swapped(cluster, plan, progress):
+        host.noop("already promoted")
+        return
+    if state.is_executing:
+        # The cluster may have switched to another timeline since the plan was made. The archive
+        # refuses the WAL of a second timeline with the same ID.
+        archive = read(
+            ArchiveListing,
+            on=cluster.repository.name,
+            fresh=True,
+            stanza=cluster.stanza,
+            repository=plan.repository,
+        )
+        if archive is None:
+            raise ClusterError(
+                f"could not read the timelines in the archive on {cluster.repository.name}",
+                "Repair the repository, then run this again to continue.",
+            )
+        highest = max(plan.highest, archive.newest_timeline)
+        is_own_latest = plan.target == "latest" and not plan.origin
+        desired = script_files(node, plan, highest if is_own_latest else plan.timeline, highest)
+        changed = files.differing(desired, files.read(desired))
+        yield from files.write(changed, "systemctl daemon-reload")
+    yield from _run_step(cluster, "promote")
+
+
+def _run_step(cluster: Cluster, step: str) -> Commands:
+    """Run a step of the script, or wait for it if an interrupted run has started it."""
+    unit, log = f"pgha-restore@{step}.service", f"{work_dir(cluster)}/now"
+    hint = f"PostgreSQL's log is {log} there. Run this again to continue, or undo the restore."
+    yield from units.run(unit, hint=hint)
+
+
+def script_files(
+    node: Node, plan: RestorePlan, timeline: int, highest: int
+) -> list[File | Directory]:
+    """Return the script for the restored host and its unit.
+
+    + timeline: the timeline that recovery follows
+    + highest: the highest timeline ID in use
+    """
+    cluster = node.cluster
+    target = Target("latest") if plan.is_undo else parse_target(plan.target)
+    # Data can follow its own timeline as `current` even if the archive lacks its history file.
+    is_current = plan.is_undo or target.kind == "backup"
+    script = files.render(
+        "restore/pgha-restore.j2",
+        bin=node.platform.postgresql_bin,
+        work=work_dir(cluster),
+        run="/run/pgha-restore",
+        directory=plan.source,
+        stanza=plan.origin or cluster.stanza,
+        config=SOURCE_CONFIG if plan.origin else "",
+        port=cluster.postgresql.port,
+        backups=plan.backups,
+        repository=plan.repository,
+        # The script passes this as an argument. Only postgresql.conf needs the quotes.
+        target=target.recovery_setting.replace("'", ""),
+        timeline=timeline,
+        follow="current" if is_current else timeline,
+        highest=highest,
+        shared_buffers=patroni_config.parameters(cluster).get("shared_buffers", "128MB"),
+    )
+    unit = files.render("restore/pgha-restore.service.j2", cluster=cluster, script=SCRIPT)
+    return [File(SCRIPT, script, mode="755", check="sh -n {}"), File(UNIT, unit)]

@@ -1,0 +1,209 @@
+"""Restore tables to a point in time from a temporary copy, made on the repository host."""
+
+import re
+from dataclasses import dataclass
+
+from pyinfra import host, state
+from pyinfra.api import QuoteString, StringCommand
+
+from facts.postgresql import MissingDirectories
+from facts.services import LastRun
+from operations import Commands, operation, run
+from operations.pgbackrest.repositories import KEEP_RESERVE
+from operations.pgbackrest.restore_test import RESTORE_TEST
+from operations.procedures.restore.plan import stamp
+from operations.procedures.restore.source import abandoned, own_repository, read_repository
+from operations.util import units
+from operations.util.errors import report_errors
+from operations.util.reading import read
+from operations.util.screen import say
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.procedures.restore.pitr import find_path
+from pgha.procedures.restore.targets import TARGET_HINT, parse_target
+from pgha.procedures.upgrade.major import at_version
+from pgha.secrets import Secrets
+from pgha.settings.repositories import MAIN
+from pgha.text import fields
+from pgha.tls import CA_FILE
+
+UNIT, LOAD_UNIT = "pgha-restore-table", "pgha-load-tables"
+HINT = 'The lines above say why. See "Restore a table" in docs/restore.md, then run this again.'
+# A named pipe, so that the password is never on a disk.
+PIPE = f"/run/{LOAD_UNIT}.password"
+READ_PIPE = 'IFS= read -r PGPASSWORD <"$0" && export PGPASSWORD && exec "$@"'
+# Names that need no quotes, neither in SQL nor in a shell.
+TABLE = re.compile(r"[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)?")
+DATABASE = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]*")
+
+
+@dataclass(frozen=True)
+class TableRestore:
+    """What to restore, from which backup, and where the result goes.
+
+    + tables: with or without their schema; empty for the whole database
+    + settings: lines of postgresql.conf that end the recovery at the target
+    + backups: labels, in the order in which they are tried
+    + size: of the largest backup's database, in bytes
+    + schema: the new schema of the live database that the tables are loaded into
+    + file: the dump on the repository host
+    + notes: what the tables do not include
+    + earlier: for a target before a major upgrade, the version and the number of that database
+    """
+
+    target: str
+    database: str
+    tables: tuple[str, ...]
+    settings: str
+    backups: tuple[str, ...]
+    size: int
+    schema: str
+    file: str
+    load: bool
+    notes: tuple[str, ...] = ()
+    earlier: tuple[int, int] | None = None
+
+
+@report_errors()
+def request_of_run(cluster: Cluster) -> TableRestore:
+    """Return what the options of this run select, or refuse what cannot be restored."""
+    options = run.options()
+    database = options.database or cluster.app.database
+    tables = tuple(name.strip() for name in options.tables.split(",")) if options.tables else ()
+    load = options.load is not None
+    if not options.target:
+        raise ClusterError("no recovery target", TARGET_HINT)
+    if options.repository not in (None, MAIN):
+        raise ClusterError(
+            f"tables can only be restored from repository {MAIN}",
+            "Leave repository= out. Only a whole cluster can be restored from any repository.",
+        )
+    _require_names(database, tables)
+    if load:
+        _require_loadable(cluster, database, tables)
+    target = parse_target(options.target)
+    backups, archive = read_repository(own_repository(cluster, MAIN), target)
+    path = find_path(target, backups["backups"], archive, backups["now"])
+    number = backups["database"]
+    timeline = "current" if target.kind == "backup" else "latest"
+    settings = f"recovery_target_timeline = '{timeline}'\nrecovery_target_action = promote\n"
+    now = stamp().lower().rstrip("z").replace("t", "_")
+    return TableRestore(
+        target=options.target,
+        database=database,
+        tables=tables,
+        settings=settings + target.recovery_setting,
+        backups=tuple(backup.label for backup in path.backups),
+        size=max(backup.size for backup in path.backups),
+        schema=f"restored_{now}",
+        file=f"{cluster.pgbackrest.restore_test_path}/dumps/{database}-{now}.dump",
+        load=load,
+        notes=tuple(abandoned(target, path, archive)),
+        earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
+    )
+
+
+def _require_names(database: str, tables: tuple[str, ...]) -> None:
+    for name in tables:
+        if not TABLE.fullmatch(name):
+            raise ClusterError(
+                f"cannot restore a table named {name!r}",
+                "Use names such as tables=public.orders,items. For names with capitals or special"
+                " characters, leave tables= out and dump the whole database.",
+            )
+    if not DATABASE.fullmatch(database):
+        raise ClusterError(
+            f"cannot restore a database named {database!r}",
+            "Use a name of letters, digits, _ and -, such as database=app.",
+        )
+
+
+def _require_loadable(cluster: Cluster, database: str, tables: tuple[str, ...]) -> None:
+    if not tables:
+        raise ClusterError(
+            "cannot load a whole database beside the live one",
+            "Add tables=, or leave load= out and load the dump into a new database.",
+        )
+    owner = cluster.databases[database].owner if database in cluster.databases else None
+    if owner not in cluster.password_roles:
+        raise ClusterError(
+            f"cannot load tables into {database}: postgresql_databases has no database of that"
+            " name whose owner can log in",
+            "Leave load= out, and load the dump with pg_restore.",
+        )
+
+
+@operation("Dump the tables")
+def dump(node: Node, request: TableRestore) -> Commands:
+    """Restore a temporary copy of the cluster, recover it to the target, and dump the tables."""
+    say(f"this may take long; `systemctl status {UNIT}` on {host.name} shows if it runs")
+    arguments = [
+        request.file, request.database, request.schema, " ".join(request.tables), request.settings,
+        str(request.size), *request.backups,
+    ]  # fmt: skip
+    last = read(LastRun, fresh=True, unit=UNIT)
+    if state.is_executing and last and last["running"]:
+        raise ClusterError(
+            f"another restore of tables is running on {host.name}",
+            f"Wait until it ends: see `systemctl status {UNIT}` there. Its dump will be"
+            f" in {request.file.rpartition('/')[0]}.",
+        )
+    start = StringCommand(
+        f"systemctl reset-failed {UNIT} 2>/dev/null; systemd-run --quiet --no-block --unit", UNIT,
+        "--uid postgres --gid postgres --nice 19", *_earlier_programs(node, request),
+        f"--property ExecStopPost='{RESTORE_TEST} clean'", KEEP_RESERVE,
+        QuoteString(node.cluster.pgbackrest.restore_test_path), RESTORE_TEST, "dump",
+        *map(QuoteString, arguments),
+    )  # fmt: skip
+    yield from units.run(UNIT, start, HINT)
+
+
+def _earlier_programs(node: Node, request: TableRestore) -> list[str]:
+    if request.earlier is None:
+        return []
+    version, number = request.earlier
+    programs = at_version(node, version).platform.postgresql_bin
+    if state.is_executing and read(MissingDirectories, paths=[programs]):
+        raise ClusterError(
+            f"this backup needs PostgreSQL {version}, which {host.name} does not have",
+            "Install its server there, and the extensions that the database had.",
+        )
+    return [f"--setenv PGHA_BIN={programs} --setenv PGHA_ARCHIVE={version}-{number}"]
+
+
+@operation("Load the tables")
+def load(node: Node, secrets: Secrets, request: TableRestore) -> Commands:
+    """Load all dumped tables into a new schema of the live database, or none of them."""
+    cluster = node.cluster
+    owner = cluster.databases[request.database].owner
+    hosts = ",".join(member.address for member in cluster.postgres_members)
+    ports = ",".join(str(cluster.postgresql.port) for _ in cluster.postgres_members)
+    connection = (
+        f"host={hosts} port={ports} target_session_attrs=read-write dbname={request.database}"
+        f" user={owner} sslmode=verify-full sslrootcert={CA_FILE}"
+    )
+    start = StringCommand(
+        f"systemctl reset-failed {LOAD_UNIT} 2>/dev/null; rm -f {PIPE}"
+        f" && mkfifo -m 600 {PIPE} && chown postgres {PIPE}"
+        f" && systemd-run --quiet --no-block --unit {LOAD_UNIT} --uid postgres --gid postgres",
+        "sh -c", QuoteString(READ_PIPE), PIPE,
+        f"{node.platform.postgresql_bin}/pg_restore", "--single-transaction --exit-on-error",
+        "--no-owner --no-privileges -d", QuoteString(connection), QuoteString(request.file),
+        f"""&& timeout 60 sh -c 'cat >"$0"' {PIPE} && rm -f {PIPE}""",
+        _stdin=f"{secrets.role(owner)}\n",
+    )  # fmt: skip
+    yield from units.run(LOAD_UNIT, start, HINT)
+
+
+@operation("Print the result")
+def print_result(request: TableRestore) -> None:
+    if state.is_executing:
+        rows = [("dump", f"{request.file} on {host.name}")]
+        if request.load:
+            rows.insert(0, ("loaded into", f"schema {request.schema} of {request.database}"))
+        tables = ", ".join(request.tables) or "all tables"
+        lines = ["", f"Restore of {tables} in {request.database} to {request.target} is done"]
+        rows += [("note", note) for note in request.notes]
+        lines += [*fields(rows), "  Nothing of this is removed automatically."]
+        run.report("\n".join(lines))
+    host.noop("this only prints the result")

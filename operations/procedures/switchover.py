@@ -1,0 +1,257 @@
+"""A planned switchover: it starts only if every member is healthy, and ends when they are again.
+
+PgBouncer pauses the sessions of the pooled port meanwhile, so that their clients see no error. They
+cannot stay paused if this run is interrupted: on each HAProxy host, the pause is a service of its
+own (pgha-pause-pools). It waits up to 10 seconds for open transactions, pauses the pools until it
+finds another primary, and resumes them after 30 seconds in any case. So clients wait for at most 40
+seconds, without any help from this run.
+"""
+
+import json
+import time
+from dataclasses import dataclass
+
+from pyinfra import host, state
+from pyinfra.api import StringCommand
+
+from facts.files import FilesAndUnits
+from facts.patroni import PatroniConfig
+from facts.postgresql import MissingLibraries
+from operations import Commands, haproxy, operation, postgresql, run
+from operations.patroni import failover_slots
+from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
+from operations.patroni.members import LOOK_HINT
+from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT
+from operations.util.reading import read
+from operations.util.run_state import per_run
+from operations.util.screen import say
+from operations.util.wait import wait_until
+from pgha.agents.site_guard.protocol import Site
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError, NotReady
+from pgha.safety import PatroniMember, leader, plan_switchover, switchover_candidate
+from pgha.secrets import Secrets
+from pgha.tls import CA_FILE, ServiceIdentity
+
+# Patroni makes a replica that has just returned a synchronous standby some loops later. Copies of
+# logical replication slots can take a minute.
+READY_SECONDS = 90.0
+# Patroni answers when the switchover is complete. It gives up after 20 s, or after two loops.
+ANSWER_SECONDS = 60
+# The old primary writes a shutdown checkpoint, most of which `prepare` has already done.
+HEALTHY_SECONDS = 300.0
+# The pools resume within a second of the switchover. If they have not after five seconds, stopping
+# the service resumes them.
+RESUME = (
+    f"for i in $(seq 50); do systemctl -q is-active {PAUSE_UNIT} || exit 0; sleep 0.1; done;"
+    f" systemctl stop {PAUSE_UNIT}"
+)
+
+
+@dataclass
+class Request:
+    """What `switch_over` has done, for `wait_healthy`. Both run on the first database host only.
+
+    + new: the new primary, "" if no switchover was requested
+    + at: when it was requested (monotonic)
+    + refusal: why it was not
+    """
+
+    new: str = ""
+    at: float = 0.0
+    refusal: ClusterError | None = None
+
+
+_request = per_run(Request)
+
+
+def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
+    """Move the primary; without a candidate, to the replica with the least lag."""
+    run.barrier("prepare")
+    if node.is_postgres:
+        prepare(node=node, candidate=candidate)
+    run.barrier("pause the pools")
+    if node.is_haproxy:
+        pause_pools(node=node)
+    run.barrier("switch over")
+    if node.is_postgres:
+        switch_over(node=node, secrets=secrets, candidate=candidate)
+    run.barrier("resume the pools")
+    if node.is_haproxy:
+        resume_pools()
+    run.barrier("check the cluster")
+    if node.is_postgres:
+        wait_healthy(node=node)
+    if node.is_haproxy:
+        haproxy.check_writes(node=node, secrets=secrets)
+
+
+@operation("Require a healthy cluster and write a checkpoint")
+def prepare(node: Node, candidate: str | None) -> Commands:
+    """Require a healthy cluster and a suitable candidate, then write a checkpoint on each member.
+
+    + candidate: the new primary; None for the replica with the least lag
+    """
+
+    def is_ready() -> bool:
+        try:
+            _plan(node, candidate)
+        except NotReady:
+            return False
+        return True
+
+    wait_until(
+        f"{candidate or 'a replica'} to have all commits and replication slots",
+        is_ready,
+        READY_SECONDS,
+        LOOK_HINT,
+        look=lambda: look_at_members(node.cluster),
+    )
+    _require_libraries(node, candidate)
+    # What is on disk now need not be written during the switchover, while clients wait.
+    yield postgresql.sql(node, ["CHECKPOINT;"])
+
+
+@operation("Pause pooled sessions")
+def pause_pools(node: Node) -> Commands:
+    """Pause this host's pooled sessions as soon as their transactions have ended."""
+    if _follows(node.cluster):
+        host.noop("the primary is at the other site, and stays there")
+        return
+    # A failure is no reason to stop: `switch_over` finds out, and then does nothing.
+    yield StringCommand(f"systemctl start {PAUSE_UNIT} || true")
+
+
+@operation("Switch over")
+def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands:
+    """Request the switchover on the first database host, unless a pool could not be paused.
+
+    + candidate: the new primary; None for the replica with the least lag
+    """
+    cluster = node.cluster
+    if not _is_first(cluster):
+        host.noop("done by another host")
+        return
+    if not _follows(cluster) and (unpaused := unpaused_proxies(cluster)):
+        host.noop(f"not switching over: the pools on {', '.join(unpaused)} are not paused")
+        return
+    try:
+        old, new = _plan(node, candidate)
+    except ClusterError as error:
+        # Failing here would end the run with paused pools. `wait_healthy` fails, after they have
+        # resumed.
+        _request().refusal = error
+        host.noop("not switching over: the cluster is no longer ready")
+        return
+    say(f"switching over from {old.name} to {new.name}")
+    _request().new, _request().at = new.name, time.monotonic()
+    identity = ServiceIdentity("postgres", node.name)
+    # Not patronictl: it takes a second to start, while clients wait.
+    options = {
+        "url": f"{cluster.rest_url(cluster.host(old.name))}/switchover",
+        "user": f"patroni:{secrets.rest_api}",
+        "data": json.dumps({"leader": old.name, "candidate": new.name}),
+        "cacert": CA_FILE,
+        "cert": identity.certificate,
+        "key": identity.key,
+    }
+    yield StringCommand(
+        # A frozen Patroni never answers. `wait_healthy` finds out whether the switchover worked.
+        "curl --silent --show-error --fail --noproxy '*' --output /dev/null"
+        f" --max-time {ANSWER_SECONDS} --config - || true",
+        _stdin="".join(f"{name} = {json.dumps(value)}\n" for name, value in options.items()),
+    )
+
+
+@operation("Resume pooled sessions")
+def resume_pools() -> Commands:
+    """Make sure that this host's pooled sessions have resumed."""
+    yield StringCommand(RESUME)
+
+
+@operation("Wait until all members are healthy")
+def wait_healthy(node: Node) -> None:
+    """Wait until the candidate is the primary and all other members stream.
+
+    Fails if there was no switchover. Only the first database host waits.
+    """
+    cluster = node.cluster
+    if not _is_first(cluster):
+        host.noop("done by another host")
+        return
+    request = _request()
+    if request.refusal:
+        raise request.refusal
+    if not request.new:
+        raise ClusterError(
+            "did not switch over, because the pools of an HAProxy host could not be paused",
+            f"No transaction may stay open for more than {DRAIN_SECONDS} s. Look at"
+            " `journalctl -u pgha-pause-pools` there, and at pg_stat_activity.",
+        )
+
+    def is_primary() -> bool:
+        primary = leader(read_members(cluster) or [])
+        return primary is not None and primary.name == request.new
+
+    wait_until(
+        f"{request.new} to become the primary", is_primary, HEALTHY_SECONDS, LOOK_HINT,
+        look=lambda: look_at_members(cluster),
+    )  # fmt: skip
+    wait_all_healthy(cluster)
+    host.noop("all members are healthy")
+    seconds = time.monotonic() - request.at
+    say(f"{request.new} is the primary; all members were healthy again after {seconds:.0f} s")
+
+
+def _require_libraries(node: Node, candidate: str | None) -> None:
+    """Refuse a new primary (ClusterError) that lacks a library of an extension."""
+    if not state.is_executing or _plan(node, candidate)[1].name != node.name:
+        return
+    if missing := read(MissingLibraries, **node.server):
+        raise ClusterError(
+            f"{node.name} does not have {', '.join(missing)}, which an extension needs",
+            "Install the same packages of extensions on every member: list them in"
+            " postgresql_packages, and deploy.",
+        )
+
+
+def _follows(cluster: Cluster) -> bool:
+    urls = cluster.rest_urls.values() if cluster.other else ()
+    configs = (read(PatroniConfig, url=url) for url in urls)
+    return any(Site(config).follows for config in configs if config)
+
+
+def _is_first(cluster: Cluster) -> bool:
+    """Return whether this is the database host that acts for all, in a run that executes."""
+    return bool(state.is_executing) and run.first_of(cluster.postgres_members)
+
+
+def _plan(node: Node, candidate: str | None) -> tuple[PatroniMember, PatroniMember]:
+    """Return the old and the new primary; raises ClusterError if a switchover is not safe."""
+    max_lag = node.cluster.verify.max_lag_mib
+    members = read_members(node.cluster) or []
+    old, new = plan_switchover(members, candidate, max_lag)
+    ready = failover_slots.with_copies(node, members)
+    if new not in ready and candidate is None and len(ready) > 1:
+        old, new = plan_switchover(members, switchover_candidate(ready).name, max_lag)
+    if new not in ready:
+        raise NotReady(
+            f"{new.name} does not have copies of all replication slots yet",
+            'See "Replicate changes to other systems" in docs/databases.md.',
+        )
+    return old, new
+
+
+def unpaused_proxies(cluster: Cluster) -> list[str]:
+    """Return the HAProxy hosts of this run whose pools are not paused, or may not be."""
+    active = run.active_hosts()
+    units = {
+        proxy.name: read(FilesAndUnits, proxy.name, fresh=True, paths=[], units=[PAUSE_UNIT])
+        for proxy in cluster.haproxy_hosts
+        if proxy.name in active
+    }
+    return [
+        name
+        for name, current in units.items()
+        if current is None or current["units"][PAUSE_UNIT]["active"] != "active"
+    ]

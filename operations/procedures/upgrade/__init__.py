@@ -1,0 +1,59 @@
+"""Upgrades of packages and reboots, one host at a time. `major` upgrades PostgreSQL's data.
+
+Nothing records how far an upgrade is: what is left follows from the packages that the hosts have
+installed, and from the files that their services run. So the same command continues it.
+"""
+
+from collections.abc import Sequence
+
+from pyinfra import host
+
+from operations import haproxy, run
+from operations.packages import updates
+from operations.procedures import switchover
+from operations.procedures.upgrade import draining, readiness, restarts
+from operations.util.wait import wait_for_all
+from pgha.cluster import Node
+from pgha.procedures.upgrade.minor import HostStep, Part
+from pgha.secrets import Secrets
+
+
+def deploy(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:
+    """Take the steps in their order. Each one ends when the whole cluster is healthy again."""
+    own = [step for step in steps if step.host == node.name]
+    if any(step.packages for step in steps):
+        run.barrier("download")
+        updates.download(node=node, names=[name for step in own for name in step.packages])
+    if any(step.part is Part.PGBACKREST for step in steps):
+        run.barrier(Part.PGBACKREST)  # on all hosts at once: it only works with its own version
+        if own and own[0].part is Part.PGBACKREST:
+            updates.install(node=node, names=own[0].packages)
+            restarts.restart(node=node, step=own[0])
+    for step in host.loop([step for step in steps if step.part is not Part.PGBACKREST]):
+        if step.switches_over:
+            switchover.deploy(node, secrets, candidate=None)
+        _take(node, secrets, step)
+
+
+def _take(node: Node, secrets: Secrets, step: HostStep) -> None:
+    is_here = step.host == node.name
+    stops_member = node.cluster.host(step.host).is_postgres and step.stops("patroni")
+    run.barrier(f"{step.host}: {step.part or 'reboot'}")
+    if is_here:
+        updates.install(node=node, names=step.packages, needs_reboot=step.reboots)
+        readiness.wait_ready(node=node)
+    wait_for_all()
+    if stops_member and node.is_haproxy:
+        draining.drain(node=node, member=step.host)
+    wait_for_all()
+    if is_here and step.reboots:
+        restarts.reboot(node=node)
+    if is_here and not step.reboots:
+        restarts.restart(node=node, step=step)
+    if is_here:
+        readiness.wait_ready(node=node)
+    if is_here and node.is_haproxy:
+        haproxy.check_writes(node=node, secrets=secrets)
+    wait_for_all()
+    if stops_member and node.is_haproxy:
+        draining.undrain(node=node, member=step.host)

@@ -1,0 +1,148 @@
+"""Start the members' own scripts of a major upgrade, wait for them, and remove them.
+
+While clients wait, the members need nothing from this run: templates/upgrade/ has their steps.
+"""
+
+from pyinfra import host, state
+from pyinfra.api import QuoteString, StringCommand
+
+from facts.as_owner import AS_OWNER
+from facts.services import LastRun
+from facts.upgrades import MajorProgress
+from operations import Commands, operation
+from operations.pgbouncer import PAUSE_UNIT
+from operations.procedures import switchover
+from operations.procedures.upgrade.major import scripts
+from operations.util import files, units
+from operations.util.reading import read
+from operations.util.wait import wait_until
+from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeState
+from pgha.secrets import Secrets
+
+START = f"systemctl daemon-reload && systemctl enable {UNIT} && sync && systemctl start {UNIT}"
+
+
+def progress_of(name: str, node: Node) -> UpgradeState:
+    """Return how far an upgrade is on a member; raises ClusterError if that cannot be read."""
+    progress = read(MajorProgress, on=name, fresh=True, data_dir=node.cluster.postgresql.data_dir)
+    if progress is None:
+        raise ClusterError(f"could not read {WORK} on {name}", "Log in there with ssh.")
+    return progress
+
+
+@operation("Start the upgrade on the {role}")
+def start(node: Node, secrets: Secrets, plan: MajorPlan, role: str) -> Commands:
+    """Start this member's script, or let an interrupted one continue.
+
+    + role: the replicas come first, since the primary does not wait for them
+    """
+    progress = progress_of(node.name, node)
+    if progress.version == plan.new and progress.plan is None:
+        host.noop("this member is upgraded")
+        return
+    if progress.plan and progress.plan != plan:  # of an attempt that was taken back
+        yield _remove_command(node)
+    desired = scripts.of_member(node, secrets, plan)
+    yield from files.write_and_run(files.differing(desired, files.read(desired)), START)
+    if role == "primary":
+        _wait(node, "pg_upgrade's checks", also_in="waiting")
+
+
+@operation("Pause pooled sessions")
+def pause_pools(node: Node, plan: MajorPlan) -> Commands:
+    if not state.is_executing or progress_of(plan.primary, node).state != "waiting":
+        host.noop("the primary does not wait for this")
+        return
+    yield StringCommand(f"systemctl start {PAUSE_UNIT} || true")
+
+
+@operation("Upgrade the primary")
+def upgrade_primary(node: Node) -> Commands:
+    """Let the primary's script go on if all pools are paused, and wait until it has ended."""
+    if state.is_executing and progress_of(node.name, node).state == "waiting":
+        pools = "open" if switchover.unpaused_proxies(node.cluster) else "paused"
+        yield StringCommand(f"echo {pools} >{WORK}/pools")
+    _wait(node, "pg_upgrade")
+
+
+def _wait(node: Node, what: str, also_in: str | None = None) -> None:
+    """Wait until this member's script has ended, or has reached a state."""
+    last: UpgradeState | None = None
+
+    def is_done() -> bool:
+        nonlocal last
+        last = read(MajorProgress, data_dir=node.cluster.postgresql.data_dir)
+        return last is not None and (not last.is_running or last.state == also_in)
+
+    wait_until(
+        what, is_done, units.UNREACHABLE_SECONDS,
+        "When that host is back, run this again. If it is lost, run day2/upgrade_undo.py with"
+        f" --exclude {node.name}.", busy=lambda: last is not None,
+    )  # fmt: skip
+
+
+@operation("Check the result on the {role}")
+def require_started(node: Node, plan: MajorPlan, role: str) -> Commands:
+    """Wait for this member's script. If the primary has taken the upgrade back, end this run.
+
+    + role: the replicas come first, since the error of the primary ends the run
+    """
+    if not state.is_executing:
+        return
+    primary = progress_of(plan.primary, node)
+    if primary.state == "failed":
+        log = _log()
+        yield _remove_command(node)
+        if role == "primary":
+            raise ClusterError(
+                f"could not upgrade; the cluster runs PostgreSQL {plan.old}, with all writes{log}",
+                "The lines above say why. Correct that, and run this again.",
+            )
+    elif primary.version == plan.new:
+        _wait(node, "this member's upgrade")
+    own = progress_of(node.name, node)
+    is_due = role == "primary" or primary.version == plan.new
+    if is_due and own.plan and own.state not in ("started", "kept", "finished"):
+        raise ClusterError(
+            f"the upgrade has stopped on {node.name}{_log()}",
+            "Correct that and run this again, or run day2/upgrade_undo.py.",
+        )
+
+
+def _log() -> str:
+    last = read(LastRun, fresh=True, unit=UNIT)
+    return "".join(f"\n    {line}" for line in (last["log"] if last else [])[-12:])
+
+
+@operation("Remove the files of the upgrade")
+def remove_files(node: Node) -> Commands:
+    """Remove plan and scripts, and what is left of data that no server can start with."""
+    if progress_of(node.name, node).plan is None:
+        host.noop("they are removed")
+        return
+    yield _remove_command(node)
+
+
+def _remove_command(node: Node) -> StringCommand:
+    cluster = node.cluster
+    bundle = f"{cluster.postgresql.data_dir}/{scripts.BUNDLE}"
+    paths = (scripts.old_data(cluster), scripts.new_data(cluster), bundle)
+    return StringCommand(
+        f"{AS_OWNER}{{ systemctl disable --now {UNIT}; systemctl reset-failed {UNIT}; true; }}",
+        "2>/dev/null",
+        *(word for path in paths for word in ("&& as_owner rm -rf", QuoteString(path))),
+        "&& rm -f", scripts.UNIT_FILE, scripts.SCRIPT, scripts.PG_UPGRADE, scripts.PASSFILE,
+        f"&& systemctl daemon-reload && rm -rf {WORK} /run/pgha-upgrade",
+    )  # fmt: skip
+
+
+@operation("Note that the upgrade is finished")
+def note_finished(node: Node) -> Commands:
+    if progress_of(node.name, node).state == "finished":
+        host.noop("it is noted")
+        return
+    yield StringCommand(
+        f"systemctl disable {UNIT} && echo finished >{WORK}/state && sync {WORK}/state"
+    )

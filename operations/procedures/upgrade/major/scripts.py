@@ -1,0 +1,82 @@
+"""The files with which the members upgrade themselves (templates/upgrade/)."""
+
+import json
+
+from facts.as_owner import AS_OWNER
+from operations.patroni.members import PG_REWIND
+from operations.pgbouncer import DRAIN_SECONDS
+from operations.procedures.restore.members import KEYS
+from operations.util import files
+from operations.util.files import Directory, File
+from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
+from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
+from pgha.secrets import Secrets
+from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+
+PG_UPGRADE, SCRIPT = "/usr/local/bin/pgha-pg-upgrade", "/usr/local/sbin/pgha-upgrade"
+UNIT_FILE, PASSFILE = f"/etc/systemd/system/{UNIT}", "/etc/pgha/upgrade.pgpass"
+# In the primary's data directory: replicas read it as pg_rewind would, with that role's privileges.
+BUNDLE = "pgha-upgrade.tar.gz"
+
+
+def old_data(cluster: Cluster) -> str:
+    """Return where the rest of the old data lies after the upgrade. It cannot be started."""
+    return f"{cluster.postgresql.data_dir}.upgrade-old"
+
+
+def new_data(cluster: Cluster) -> str:
+    """Return where the new data is created, until it replaces the data directory."""
+    return f"{cluster.postgresql.data_dir}.upgrade-new"
+
+
+def scope(cluster: Cluster) -> str:
+    """Return the prefix of Patroni's keys in etcd."""
+    return f"{cluster.patroni.namespace}{cluster.general.name}/"
+
+
+def programs(old: Node, new: int) -> dict[str, str]:
+    """Return the paths of programs that all scripts need."""
+    return {
+        "old_bin": old.platform.postgresql_bin,
+        "new_bin": at_version(old, new).platform.postgresql_bin,
+        "pg_upgrade": PG_UPGRADE,
+    }
+
+
+def pg_upgrade(old: Node, new: int) -> File:
+    content = files.render(
+        "upgrade/pgha-pg-upgrade.j2", **programs(old, new), socket_dir=SOCKET_DIR,
+        port=old.cluster.postgresql.port, bundle=BUNDLE,
+    )  # fmt: skip
+    return File(PG_UPGRADE, content, mode="755")
+
+
+def of_member(old: Node, secrets: Secrets, plan: MajorPlan) -> list[File | Directory]:
+    """Return all files of a member. The plan comes first: it shows that there may be others."""
+    cluster, port = old.cluster, old.cluster.postgresql.port
+    values = {"plan": plan, "data": cluster.postgresql.data_dir}
+    script = files.render(
+        f"upgrade/pgha-upgrade-{'primary' if old.name == plan.primary else 'replica'}.j2",
+        **values, **programs(old, plan.new), work=WORK, as_owner=AS_OWNER,
+        old_data=old_data(cluster), new_data=new_data(cluster), is_keeper=old.name == plan.keeper,
+        cluster_name=cluster.general.name, port=port, drain_seconds=DRAIN_SECONDS,
+        curl=PATRONI_CURL, identity=ServiceIdentity("postgres", old.name),
+        rest_urls=cluster.rest_urls, patroni_config=old.platform.patroni_config,
+        etcd_urls=cluster.etcd_endpoints.split(","), scope=scope(cluster), old_keys=KEYS,
+        passfile=PASSFILE, home=old.platform.postgres_home,
+        primary_login=f"host={cluster.host(plan.primary).address} port={port} user=rewind_user"
+        f" dbname=postgres sslmode=verify-full sslrootcert={CA_FILE} connect_timeout=5",
+        # What names the programs, and runs before the next step of the run can write it again.
+        files=[old.platform.patroni_config, PG_REWIND, ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA],
+    )  # fmt: skip
+    login = {"name": secrets.etcd_patroni_user, "password": secrets.etcd_patroni}
+    password = secrets.rewind.replace("\\", "\\\\").replace(":", "\\:")
+    return [
+        Directory(WORK, mode="700"),
+        File(f"{WORK}/plan", plan.text),
+        File(f"{WORK}/login", f"{json.dumps(login)}\n", mode="600"),
+        File(PASSFILE, f"*:*:*:rewind_user:{password}\n", "postgres", "postgres", "600"),
+        pg_upgrade(old, plan.new),
+        File(SCRIPT, script, mode="755"),
+        File(UNIT_FILE, files.render("upgrade/pgha-upgrade.service.j2", **values, script=SCRIPT)),
+    ]

@@ -1,0 +1,81 @@
+"""Plan an upgrade of packages or a reboot, print what it costs, and ask whether to begin."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from facts.host import HostIdentity
+from facts.services import OutdatedServices
+from operations import packages, run
+from operations.packages import updates
+from operations.procedures.upgrade.readiness import require_ready
+from operations.util.errors import readable, report_errors
+from operations.util.reading import read
+from operations.util.run_state import once
+from operations.util.screen import confirm
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.procedures.upgrade import minor
+from pgha.procedures.upgrade.minor import HostStep, Pending
+
+
+@report_errors()
+def plan_upgrade(node: Node) -> list[HostStep]:
+    """Return the confirmed steps; they follow from what the hosts have installed and running."""
+    primary = _require_ready(node, "upgrade")
+    updates.find(node)  # all hosts at the same time; the plan uses their results
+    return _plan_upgrade(node, primary)
+
+
+_require_ready = once(require_ready)
+
+
+@once
+def _plan_upgrade(node: Node, primary: str) -> list[HostStep]:
+    cluster, reboot = node.cluster, run.options().reboot is not None
+    nodes = [replace(node, host=member) for member in cluster.hosts]
+    found = {each.name: updates.find(each) for each in nodes}
+    pending = {
+        name: Pending(own, system, [*readable(read(OutdatedServices, on=name), "the services")])
+        for name, (own, system, _) in found.items()
+    }
+    installed = {
+        n.name: packages.versions(n, n.name)["pgbackrest"] for n in nodes if n.uses_pgbackrest
+    }
+    minor.require_same_pgbackrest(installed, pending)
+    steps = minor.steps(cluster, pending, [primary, *_with_virtual_ip(cluster)], reboot)
+    lines = minor.versions_table(pending, reboot)
+    lines += [f"  held on {name}: {', '.join(held)}" for name, (*_, held) in found.items() if held]
+    if not steps:
+        run.report("\n".join([f"Cluster {cluster.general.name} is up to date.", *lines]))
+        return []
+    _announce(cluster, [f"Upgrade of cluster {cluster.general.name}", *lines], steps)
+    return steps
+
+
+@once
+@report_errors()
+def plan_reboot(node: Node) -> list[HostStep]:
+    """Return the confirmed step that reboots the host in `--data reboot_host=`."""
+    cluster, name = node.cluster, run.options().reboot_host
+    names = [member.name for member in cluster.hosts]
+    if name not in names:
+        problem = f"there is no host {name}" if name else "reboot_host is missing"
+        raise ClusterError(problem, f"Hosts are {', '.join(names)}.")
+    primary = require_ready(node, f"reboot {name}")
+    steps = [minor.with_switchover(cluster, HostStep(name, reboots=True), primary)]
+    _announce(cluster, [f"Reboot of {name} in cluster {cluster.general.name}"], steps)
+    return steps
+
+
+def _with_virtual_ip(cluster: Cluster) -> list[str]:
+    identities = {p.name: read(HostIdentity, on=p.name, _sudo=False) for p in cluster.haproxy_hosts}
+    address = cluster.haproxy.virtual_ip
+    return [name for name, info in identities.items() if info and address in info["addresses"]]
+
+
+def _announce(cluster: Cluster, lines: Sequence[str], steps: Sequence[HostStep]) -> None:
+    costs = ["One host after the other, this run", *minor.costs(cluster, steps)]
+    show = run.report if run.is_preview() else run.echo
+    show("\n".join(["", *lines, *costs, ""]))
+    if not run.is_preview() and any(step.services or step.reboots for step in steps):
+        confirm("Services will restart")

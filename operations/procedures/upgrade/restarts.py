@@ -1,0 +1,79 @@
+"""Restart the services of one host, or reboot it, while all other hosts are healthy."""
+
+from pyinfra import host, state
+from pyinfra.api import StringCommand
+
+from facts.files import FilesAndUnits
+from facts.services import OutdatedServices
+from operations import Commands, operation, pgbouncer
+from operations.procedures.upgrade.readiness import read_members
+from operations.util import files
+from operations.util.errors import readable
+from operations.util.reading import read
+from operations.util.wait import wait_until
+from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.procedures.upgrade.minor import HostStep
+from pgha.safety import leader
+
+# /run is empty after a reboot. The ID of the boot would not do: containers share their machine's.
+REBOOTING = "/run/pgha-rebooting"
+# Servers with much memory need many minutes for their self-test.
+REBOOT_SECONDS = 1800.0
+BOOTED = "multi-user.target"
+
+
+@operation("Restart services")
+def restart(node: Node, step: HostStep) -> Commands:
+    """Restart those services of a step that run replaced files."""
+    outdated = readable(read(OutdatedServices, fresh=True), "the running services")
+    services = [service for service in step.services if service in outdated]
+    if not services:
+        host.noop("no service runs replaced files")
+    if "patroni" in services:
+        _refuse_primary(node)
+    for service in services:
+        yield StringCommand(_command(node, service))
+
+
+def _command(node: Node, service: str) -> str:
+    if service == "haproxy":  # it starts the new program, and the old one finishes its sessions
+        return f"systemctl reload haproxy && cd / && {pgbouncer.console(node)} -c RECONNECT"
+    if service == "etcd":  # `systemctl restart` would wait forever if it does not come back
+        return "systemctl stop etcd && systemctl start --no-block etcd"
+    return f"systemctl restart {service}"
+
+
+@operation("Reboot")
+def reboot(node: Node) -> Commands:
+    """Reboot this host, and wait until it has started its services."""
+    if node.is_postgres:
+        _refuse_primary(node)
+    # A timer, so that this command ends before its connection does.
+    yield StringCommand(
+        f"touch {REBOOTING} && systemd-run --quiet --collect --on-active=1"
+        " --timer-property=AccuracySec=100ms systemctl reboot"
+    )
+
+    def is_back() -> bool:
+        current = read(FilesAndUnits, fresh=True, paths=[REBOOTING], units=[BOOTED])
+        if current is None or REBOOTING in current["paths"]:
+            return False
+        return files.is_active(current, BOOTED)
+
+    wait_until(
+        "this host to start again", is_back, REBOOT_SECONDS,
+        "Look at its console. When it is back, run this again to continue.",
+    )  # fmt: skip
+
+
+def _refuse_primary(node: Node) -> None:
+    """Refuse to stop this member unless another one is known to be the primary."""
+    if not state.is_executing or len(node.cluster.postgres_members) == 1:
+        return
+    primary = leader(read_members(node.cluster))
+    if primary is None or primary.name == node.name:
+        raise ClusterError(
+            f"did not stop {node.name}, because the primary has changed during this run",
+            "Run this again to continue.",
+        )

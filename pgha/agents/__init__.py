@@ -1,0 +1,1 @@
+"""The services that run on the members. A deploy copies these packages there."""

@@ -1,0 +1,1 @@
+"""What the hosts have applied, and what the next deploy changes."""

@@ -1,0 +1,1 @@
+"""The configuration of PostgreSQL, Patroni and PgBouncer."""

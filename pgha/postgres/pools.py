@@ -1,0 +1,94 @@
+"""PgBouncer's pools of connections to PostgreSQL."""
+
+import re
+
+from pgha.cluster import Cluster
+from pgha.hosts import Host
+from pgha.systems import sizing
+
+# How much of max_connections the pools leave for administrators and for clients without a pool.
+FREE = 0.1
+
+
+def fits(name: str) -> bool:
+    """Return whether PgBouncer's file can contain a name. It has no way to quote one.
+
+    Clients still reach a database that the file does not name, with the defaults for all databases.
+    """
+    return re.fullmatch(r"[A-Za-z0-9_.-]{1,63}", name) is not None
+
+
+def database_limits(cluster: Cluster) -> dict[str, int]:
+    """Return how many connections one PgBouncer may open for each pool of a database.
+
+    PostgreSQL would refuse those above the database's own limit, and PgBouncer would pass the error
+    on to clients that could have waited.
+    """
+    limit, proxies = connection_limit(cluster), len(cluster.of_both_sites("haproxy"))
+    return {
+        name: limit
+        if database.connection_limit is None
+        else min(limit, max(database.connection_limit // proxies, 1))
+        for name, database in cluster.databases.items()
+    }
+
+
+def role_limits(cluster: Cluster, proxy: Host) -> dict[str, int]:
+    """Return how many connections the PgBouncer of one host may open for each role; 0 is no limit.
+
+    The shares of all hosts add up to the role's connection_limit, but none is less than one. The
+    first hosts have the larger ones, since the virtual IP starts there.
+    """
+    proxies, roles = cluster.of_both_sites("haproxy"), cluster.postgresql.roles
+    later = len(proxies) - 1 - proxies.index(proxy)
+    limits = {name: roles[name].connection_limit for name in cluster.password_roles if fits(name)}
+    return {
+        name: 0 if limit is None else max((limit + later) // len(proxies), 1)
+        for name, limit in limits.items()
+    }
+
+
+def connection_limit(cluster: Cluster) -> int:
+    """Return how many connections one PgBouncer may open for one database, for all roles together.
+
+    Every database has a pool for writes and one for reads. Both can lead to the primary, since it
+    serves reads if there is no replica. One more share is for databases that no setting names.
+    Databases with a low connection_limit leave the rest of their share to the others.
+    """
+    proxies = len(cluster.of_both_sites("haproxy"))
+    usable = sizing.max_connections(cluster.postgresql.parameters) * (1 - FREE) / proxies / 2
+    shares = len(cluster.databases) + 1
+    limits = (each.connection_limit for each in cluster.databases.values())
+    for own in sorted(max(limit // proxies, 1) for limit in limits if limit is not None):
+        if own < usable / shares:
+            usable, shares = usable - own, shares - 1
+    return max(int(usable / shares), 1)
+
+
+def paused_databases(cluster: Cluster) -> list[str]:
+    """Return the databases whose pooled clients wait during a switchover.
+
+    In session mode, PgBouncer would wait until its clients have disconnected.
+    """
+    databases = cluster.databases.items()
+    names = [name for name, each in databases if each.pool_mode == "transaction" and fits(name)]
+    return ["postgres", *names]  # new clients wait, too: PgBouncer looks up their roles there
+
+
+def tracked_parameters(cluster: Cluster) -> str:
+    """Return the parameters that each client keeps, as far as PostgreSQL reports them."""
+    names = "IntervalStyle, default_transaction_read_only"
+    return f"{names}, search_path" if cluster.postgresql.version >= 18 else names
+
+
+def reset_query(cluster: Cluster) -> str:
+    """Return what PgBouncer runs after each transaction; "" is nothing.
+
+    PostgreSQL 17 does not report search_path. So the next client of a connection would get that of
+    the previous one. PgBouncer has one such query, and ends each session of a database in session
+    mode with it, too: that has to reset everything.
+    """
+    if cluster.postgresql.version >= 18:
+        return ""
+    modes = {database.pool_mode for database in cluster.databases.values()}
+    return "DISCARD ALL" if "session" in modes else "RESET search_path"

@@ -1,0 +1,1 @@
+"""Which backup and timeline lead to a recovery target."""

@@ -1,0 +1,239 @@
+"""Point-in-time recovery: the backup and timeline that each target needs.
+
+A target is refused if the repository shows that it cannot be reached. Only the recovery itself can
+show whether a transaction or a restore point is in the archived WAL.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from itertools import pairwise
+
+from pgha import wal
+from pgha.errors import ClusterError
+from pgha.procedures.restore.targets import Target
+from pgha.wal import LSN, SEGMENT_BYTES, format_lsn, parse_lsn
+
+RESTORE_BY_HAND = (
+    "Stop Patroni on all members and restore by hand, see https://pgbackrest.org/user-guide.html."
+)
+
+
+@dataclass(frozen=True)
+class Backup:
+    """A backup in the repository.
+
+    + stop_time: in seconds since the epoch
+    + size: of the whole database, in bytes
+    + start_lsn, stop_lsn: in bytes; recovery has to replay at least the WAL between them
+    """
+
+    label: str
+    stop_time: int
+    size: int
+    timeline: int
+    start_lsn: int
+    stop_lsn: int
+
+
+@dataclass(frozen=True)
+class Archive:
+    """The WAL archive: names of segments, and the content of history files by timeline ID."""
+
+    segments: frozenset[str]
+    histories: Mapping[int, str]
+
+    @property
+    def newest_timeline(self) -> int:
+        timelines = {int(name[:8], 16) for name in self.segments}
+        return max(timelines | set(self.histories), default=0)
+
+
+@dataclass(frozen=True)
+class RecoveryPath:
+    """The backups to try, in this order, and the timeline that recovery follows."""
+
+    backups: tuple[Backup, ...]
+    timeline: int
+
+
+@dataclass(frozen=True)
+class HistoryEntry:
+    """A timeline of a history and its LSNs in bytes; the last timeline has no `end`."""
+
+    timeline: int
+    begin: int
+    end: int | None
+
+
+def timeline_history(archive: Archive, timeline: int) -> tuple[HistoryEntry, ...]:
+    """Return a timeline's history, from its first ancestor to itself.
+
+    Only timeline 1 has no history file. An archive that was created after the last timeline switch
+    has no WAL of earlier timelines, so the file is not needed there.
+    """
+    if timeline > 1 and timeline not in archive.histories:
+        if {int(name[:8], 16) for name in archive.segments} == {timeline}:
+            return (HistoryEntry(timeline, 0, None),)
+        raise ClusterError(
+            f"the archive lacks the history file of timeline {timeline}",
+            f"Archive {timeline:08X}.history from a member's pg_wal,"
+            ' see "Restore the cluster to a point in time" in docs/restore.md.',
+        )
+    history, begin = [], 0
+    for line in archive.histories.get(timeline, "").splitlines():
+        words = line.split()
+        if len(words) >= 2 and words[0].isdigit() and LSN.fullmatch(words[1]):
+            end = parse_lsn(words[1])
+            history.append(HistoryEntry(int(words[0]), begin, end))
+            begin = end
+    return (*history, HistoryEntry(timeline, begin, None))
+
+
+def contains(history: Sequence[HistoryEntry], timeline: int, lsn: int) -> bool:
+    """Return whether an LSN on a timeline belongs to the history."""
+    return any(e.timeline == timeline and (e.end is None or lsn <= e.end) for e in history)
+
+
+def first_missing_segment(
+    archive: Archive, history: Sequence[HistoryEntry], start: int
+) -> tuple[str, int]:
+    """Return the first WAL segment from the LSN `start` on that the archive lacks, and its LSN."""
+    number = start // SEGMENT_BYTES
+    while (name := segment_in_history(history, number)) in archive.segments:
+        number += 1
+    return name, number * SEGMENT_BYTES
+
+
+def segment_in_history(history: Sequence[HistoryEntry], number: int) -> str:
+    """Return the segment that recovery reads: of the newest timeline that has begun by then."""
+    entry = max((e for e in history if e.begin // SEGMENT_BYTES <= number), key=lambda e: e.begin)
+    return wal.segment_name(entry.timeline, number)
+
+
+# --- the path to a target ---------------------------------------------------------------------
+
+
+def find_path(
+    target: Target, backups: Sequence[Backup], archive: Archive, now: float
+) -> RecoveryPath:
+    """Return the path to a target; raises ClusterError if the repository shows that there is none.
+
+    + now: the time on the repository host, in seconds since the epoch
+    """
+    if not backups:
+        raise ClusterError("the repository has no complete backup", "See `pgbackrest info`.")
+    if target.kind == "backup":
+        return _path_to_backup(target, backups, archive)
+    if target.kind == "time" and target.timestamp > now:
+        raise ClusterError(
+            f"{target.value} is in the future (on the repository host it is {_format_time(now)})",
+            "Use latest to replay all archived WAL.",
+        )
+    timeline = archive.newest_timeline
+    history = timeline_history(archive, timeline)
+    usable = [backup for backup in backups if contains(history, backup.timeline, backup.stop_lsn)]
+    usable.sort(key=lambda backup: backup.stop_time, reverse=True)
+    if not usable:
+        raise ClusterError(
+            f"no backup belongs to the history of timeline {timeline}, the newest one",
+            "Use the label of a backup as the target. It restores the state at the backup's end.",
+        )
+    # PostgreSQL cannot stop recovery before the end of the backup.
+    earlier = tuple(backup for backup in usable if _ends_before(backup, target))
+    if not earlier:
+        oldest = usable[-1]
+        by_time = target.kind == "time"
+        end = _format_time(oldest.stop_time) if by_time else format_lsn(oldest.stop_lsn)
+        raise ClusterError(
+            f"{target.value} is before the end of the oldest backup, {oldest.label}",
+            f"Use a target after {end}.",
+        )
+    if target.kind in ("latest", "lsn"):
+        _refuse_wal_gap(target, earlier[0], archive, history)
+    # A transaction or restore point may be older than the newest backup: only its WAL shows that.
+    return RecoveryPath(earlier if target.kind in ("xid", "name") else earlier[:1], timeline)
+
+
+def could_reach(target: Target, backups: Sequence[Backup]) -> bool:
+    """Return whether a target can belong to these backups; only times and labels show that."""
+    if target.kind == "backup":
+        return any(backup.label == target.value for backup in backups)
+    return target.kind != "time" or any(_ends_before(backup, target) for backup in backups)
+
+
+def _ends_before(backup: Backup, target: Target) -> bool:
+    if target.kind == "time":
+        return backup.stop_time < target.timestamp
+    return target.kind != "lsn" or backup.stop_lsn <= target.lsn
+
+
+def _path_to_backup(target: Target, backups: Sequence[Backup], archive: Archive) -> RecoveryPath:
+    backup = next((backup for backup in backups if backup.label == target.value), None)
+    if backup is None:
+        newest = max(backups, key=lambda backup: backup.stop_time).label
+        raise ClusterError(
+            f"there is no backup {target.value}",
+            f"`pgbackrest info` lists all backups. The newest one is {newest}.",
+        )
+    history = (HistoryEntry(backup.timeline, 0, None),)
+    name, gap = first_missing_segment(archive, history, backup.start_lsn)
+    if gap < backup.stop_lsn:
+        raise ClusterError(
+            f"the archive lacks WAL segment {name}, which backup {backup.label} needs",
+            "Use another backup.",
+        )
+    return RecoveryPath((backup,), backup.timeline)
+
+
+def _refuse_wal_gap(
+    target: Target, backup: Backup, archive: Archive, history: Sequence[HistoryEntry]
+) -> None:
+    """Refuse a target behind a missing WAL segment: recovery would end there without an error."""
+    name, gap = first_missing_segment(archive, history, backup.start_lsn)
+    timeline = f"{history[-1].timeline:08X}"
+    if target.kind == "lsn" and target.lsn >= gap:
+        hint = f"Use an LSN before {format_lsn(gap)}. WAL of the last minute may still arrive."
+    elif target.kind == "latest" and any(
+        segment.startswith(timeline) and wal.segment_number(segment) * SEGMENT_BYTES > gap
+        for segment in archive.segments
+    ):
+        hint = f"To restore only the WAL before the gap, use an LSN before {format_lsn(gap)}."
+    else:
+        return
+    raise ClusterError(f"cannot recover to {target}: the archive lacks WAL segment {name}", hint)
+
+
+def _format_time(seconds: float) -> str:
+    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S} UTC"
+
+
+def skip_tablespaces(path: RecoveryPath, tablespaces: Mapping[str, Sequence[str]]) -> RecoveryPath:
+    """Return the path without backups that contain tablespaces.
+
+    pgBackRest restores a tablespace to its original directory, where it would overwrite live data.
+
+    + tablespaces: by backup label
+    """
+    backups = tuple(backup for backup in path.backups if not tablespaces[backup.label])
+    if not backups:
+        label = path.backups[0].label
+        raise ClusterError(
+            f"backup {label} contains tablespaces, and a restore would overwrite their directories:"
+            f" {', '.join(tablespaces[label])}",
+            RESTORE_BY_HAND,
+        )
+    return RecoveryPath(backups, path.timeline)
+
+
+def backup_arguments(backups: Sequence[Backup]) -> tuple[str, ...]:
+    """Return the backups as arguments of pgha-restore, which tries one after the other.
+
+    An older backup is tried only if the target is not in the WAL after the next newer backup. Its
+    recovery ends at that backup's last segment, given as `label=<16 digits>`.
+    """
+    arguments = [backups[0].label]
+    for newer, backup in pairwise(backups):
+        last = wal.segment_name(0, newer.stop_lsn // SEGMENT_BYTES)
+        arguments.append(f"{backup.label}={last[8:]}")
+    return tuple(arguments)

@@ -1,0 +1,1 @@
+"""The plans of minor and major upgrades."""

@@ -1,0 +1,125 @@
+"""A major upgrade of PostgreSQL: its plan, and how far the members are."""
+
+import json
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+
+WORK = "/var/lib/pgha-upgrade"
+UNIT = "pgha-upgrade.service"
+# The states of templates/upgrade/ from which only the way back leads to the old version.
+COMMITTED = ("committed", "unpacked", "started", "kept", "finished")
+
+
+@dataclass(frozen=True)
+class MajorPlan:
+    """The plan of an upgrade. Each member has it until its own part is finished.
+
+    + keeper: the replica that keeps the old data as the way back; "" without any replica
+    + system: the system identifier of the old data
+    + began: in UTC
+    """
+
+    old: int
+    new: int
+    primary: str
+    keeper: str
+    system: str
+    began: str
+
+    @property
+    def text(self) -> str:
+        return json.dumps(asdict(self), sort_keys=True) + "\n"
+
+
+@dataclass(frozen=True)
+class UpgradeState:
+    """How far an upgrade is on a member.
+
+    + state: of its script, "" before the first step
+    + is_undo: an undo has begun
+    + version: the major version of the data directory, 0 without data
+    + obstacle: why the data directory cannot be upgraded, "" if it can
+    """
+
+    plan: MajorPlan | None = None
+    state: str = ""
+    is_undo: bool = False
+    is_running: bool = False
+    has_patroni: bool = True
+    version: int = 0
+    obstacle: str = ""
+
+    @property
+    def is_open(self) -> bool:
+        """Return whether this member takes part in an upgrade that has not been taken back."""
+        return self.plan is not None and (self.is_running or self.state not in ("", "failed"))
+
+
+def open_plan(members: Mapping[str, UpgradeState]) -> MajorPlan | None:
+    """Return the plan of an upgrade that has begun on the primary, and was not taken back there.
+
+    Raises ClusterError during an undo.
+    """
+    for name, progress in members.items():
+        _refuse_undo(name, progress)
+    for name, progress in members.items():
+        plan = progress.plan
+        if plan and (progress.state in COMMITTED or (name == plan.primary and progress.is_open)):
+            return plan
+    return None
+
+
+def at_version(node: Node, version: int) -> Node:
+    """Return a host as it would be with another postgresql_version in the settings."""
+    settings = node.cluster.postgresql
+    names = [
+        re.sub(rf"(?<!\d){settings.version}(?!\d)", str(version), n) for n in settings.packages
+    ]
+    changed = settings.model_copy(update={"version": version, "packages": tuple(names)})
+    return replace(
+        node,
+        cluster=replace(node.cluster, postgresql=changed),
+        platform=replace(node.platform, postgresql_version=version),
+    )
+
+
+def choose_keeper(cluster: Cluster, primary: str) -> str:
+    """Return the replica that stays on the old version; raises ClusterError if none can."""
+    replicas: Sequence[str] = [m.name for m in cluster.postgres_members if m.name != primary]
+    if len(replicas) == 1 and cluster.general.durability == "strict":
+        raise ClusterError(
+            f"cannot upgrade: {replicas[0]} would stay on the old version, and with"
+            ' cluster_durability = "strict", no commit would complete without it',
+            'Add a database host first, or deploy with "quorum" until the upgrade is finished.',
+        )
+    return replicas[-1] if replicas else ""
+
+
+def refuse_deploy(name: str, progress: UpgradeState) -> None:
+    """Refuse (ClusterError) to deploy to a member that takes part in an upgrade."""
+    _refuse_undo(name, progress)
+    plan = progress.plan
+    if plan is None or not progress.is_open:
+        return
+    if progress.state == "finished":
+        raise ClusterError(
+            f"{name} is stopped, and keeps PostgreSQL {plan.old} as the way back from the upgrade",
+            f"Add --exclude {name}. To give up the way back, run day2/upgrade_keep.py.",
+        )
+    raise ClusterError(
+        f"the upgrade to PostgreSQL {plan.new} is not finished on {name}",
+        f"Continue it with day2/upgrade_major.py --data major={plan.new}, or take it back with"
+        " day2/upgrade_undo.py.",
+    )
+
+
+def _refuse_undo(name: str, progress: UpgradeState) -> None:
+    if progress.is_undo:
+        raise ClusterError(
+            f"the return from a major upgrade is not finished on {name}",
+            "Continue it with day2/upgrade_undo.py.",
+        )

@@ -1,0 +1,1 @@
+"""What hosts are: operating systems, packages and their versions, hardware and logs."""

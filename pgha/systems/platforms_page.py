@@ -1,0 +1,54 @@
+"""Write the tables of releases and versions into docs/platforms.md.
+
+python -m pgha.platforms_page
+"""
+
+from collections.abc import Iterable
+
+from pgha import PROJECT
+from pgha.systems.platforms import RELEASES
+from pgha.systems.versions import Feature, Program
+from pgha.text import listed
+
+END = "<!-- end -->"
+PAGE = PROJECT / "docs" / "platforms.md"
+
+
+def page(text: str) -> str:
+    for name, table in (("releases", _releases()), ("versions", _versions())):
+        before, mark, after = text.partition(f"<!-- {name}: written by `make reference` -->\n")
+        text = before + mark + table + END + after.partition(END)[2]
+    return text
+
+
+def _releases() -> str:
+    rows = list[tuple[str, ...]]()
+    for release in RELEASES.values():
+        notes = [release.note] if release.note else []
+        if not release.has_pgbouncer_exporter:
+            notes.append("no metrics of PgBouncer's pools")
+        state, postgresql = f"**{release.support}**", release.postgresql or "too old"
+        rows.append((release.name, state, postgresql, "; ".join(notes)))
+    return _table(("System", "State", "Its own PostgreSQL", "Notes"), rows)
+
+
+def _versions() -> str:
+    rows = list[tuple[str, ...]]()
+    for program in Program:
+        newer = (f"{version} for PostgreSQL {major}" for major, version in program.newer.items())
+        limits = (
+            f"Before {listed(feature.since)}: {feature.without}"
+            for feature in Feature
+            if feature.program is program
+        )
+        rows.append((program.title, "; ".join((program.oldest, *newer)), "<br>".join(limits)))
+    return _table(("Program", "Oldest version", "What older versions lack"), rows)
+
+
+def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:
+    lines = [header, tuple("---" for _ in header), *rows]
+    return "\n" + "".join(f"| {' | '.join(line)} |\n" for line in lines) + "\n"
+
+
+if __name__ == "__main__":
+    PAGE.write_text(page(PAGE.read_text()))

@@ -1,0 +1,50 @@
+"""Lists, numbers and tables in words that people read."""
+
+import shutil
+from collections.abc import Iterable, Sequence
+from textwrap import fill
+
+
+def listed(names: Sequence[str]) -> str:
+    *others, last = names
+    return f"{', '.join(others)} and {last}" if others else last
+
+
+def some(names: Iterable[str], most: int = 5) -> str:
+    """Return the first names, and how many more there are."""
+    shown = [name if name.isprintable() else repr(name) for name in names]
+    return listed([*shown[:most], f"{len(shown) - most} more"] if shown[most:] else shown or [""])
+
+
+def count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'s' * (number != 1)}"
+
+
+def sentence(text: str) -> str:
+    return f"{text[0].upper()}{text[1:]}."
+
+
+def duration(seconds: float) -> str:
+    return f"{seconds:.0f} s" if seconds < 100 else f"{seconds // 60:.0f} min {seconds % 60:.0f} s"
+
+
+def table(rows: Sequence[Sequence[str]]) -> list[str]:
+    """Return indented lines with aligned columns."""
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    return ["  " + "  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+
+
+def fields(rows: Iterable[tuple[str, str]]) -> list[str]:
+    """Return the lines of a summary: names and values."""
+    return [f"  {name:<13}{value}" for name, value in rows]
+
+
+def bullets(heading: str, items: Iterable[str]) -> list[str]:
+    """Return a list that fits the terminal, or nothing if it is empty."""
+    width = min(shutil.get_terminal_size().columns, 120) - 1
+    lines = [
+        fill(item, width, initial_indent="  - ", subsequent_indent="    ",
+             break_on_hyphens=False, break_long_words=False)
+        for item in items
+    ]  # fmt: skip
+    return ["", heading, *lines] if lines else []

@@ -1,0 +1,234 @@
+"""The decisions of `pgha import`. tests/e2e/test_import.py runs its SQL."""
+
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, cast
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+from psycopg.conninfo import conninfo_to_dict
+
+from operations.procedures.importing import address, locales, obstacles, roles, settings, switch
+from operations.procedures.importing.catalog import Locale, Relation, Role, Server
+from operations.procedures.importing.comparison import Result
+from operations.procedures.importing.obstacles import Survey
+from operations.procedures.importing.session import SessionError
+from pgha.errors import ClusterError
+from tests.support.clusters import cluster_with
+from tests.support.home import Home
+
+C_UTF8 = Locale(encoding="UTF8", provider="builtin", name="C.UTF-8", ctype="C.UTF-8", rules=None)
+SERVER = Server(
+    version=18, release="18.1", user="admin", in_recovery=False, is_encrypted=True,
+    wal_level="logical", free_slots=10, free_senders=10, can_subscribe=True, can_receive_money=True,
+    can_read_passwords=True, available_extensions=["citext"], available_collations=["de_DE.utf8"],
+    roles=["postgres", "app"], owner="shop", is_owner=True, size=100, locale=C_UTF8, connect=[],
+    privileges=[], parameters=[], extensions=["citext"], extension_tables=[],
+    collations=["de_DE.UTF-8"], large_objects=0, has_tablespaces=False, replication=[],
+    other_imports=[], event_triggers=[],
+)  # fmt: skip
+ORDERS = Relation("public", "orders", owner="shop")
+
+
+def server(**changes: Any) -> Server:
+    return cast(Server, {**SERVER, **changes})
+
+
+def role(name: str, *groups: str, **changes: Any) -> Role:
+    memberships = [{"name": n, "admin": False, "inherit": True, "set": True} for n in groups]
+    values = {"options": ["LOGIN"], "can_login": True, "is_superuser": False}
+    return cast(
+        Role, {"name": name, "is_replication": False, "groups": memberships, **values, **changes}
+    )
+
+
+def survey(table: Relation = ORDERS, is_dump: bool = False, **source: Any) -> Survey:
+    return Survey(server(**source), [table], [role("shop")], SERVER, C_UTF8, is_dump, "", 1000)
+
+
+# --- connection strings -------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "postgresql://admin:p%40ss%2F@db.example.com:6000/my%20shop?sslmode=require",
+        "postgres://admin@[2001:db8::1]:5432/shop?options=-c%20x%3Dy&password=a+b",
+        "postgresql://admin@one:1,two:2/shop?target_session_attrs=primary",
+        "postgresql:///shop?host=db&user=admin&port=5432",
+        r"host=db port = 5432 user=admin password='it\'s \\ a b' dbname=a\ b",
+    ],
+)
+def test_a_source_means_what_it_means_to_libpq(text: str) -> None:
+    assert address.parse(text) == conninfo_to_dict(text)
+
+
+@given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), min_size=1))
+def test_any_value_reaches_libpq_unchanged(value: str) -> None:
+    text = address.conninfo({"host": "db", "user": value, "dbname": value})
+    assert conninfo_to_dict(text)["dbname"] == address.parse(text)["user"] == value
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "postgresql://admin:hunter@2@db/shop", "postgresql://admin:hunter/2@db/shop",
+        "mysql://admin:hunter@db/shop", "postgresql://admin:hunter@db", "hunter",
+        "host=db user=admin dbname=shop password='hunter", "postgresql://a@db/shop?hunter",
+        "host=db user=admin dbname=shop sslpassword=hunter",
+    ],
+)  # fmt: skip
+def test_a_wrong_source_is_refused_without_quoting_it(text: str) -> None:
+    with pytest.raises(ClusterError) as error:
+        address.parse(text)
+    assert "hunter" not in str(error.value)
+
+
+def test_an_error_does_not_quote_its_statement() -> None:
+    output = "ERROR:  42601: syntax error\nLINE 1: … PASSWORD 'hunter'\nHINT:  Try.\nLOCATION: x"
+    error = SessionError("the source", output)
+    assert (error.code, error.problem) == ("42601", "the source: syntax error")
+    assert error.hint.startswith("Try.")
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [["--switch", "--back"], ["host=db", "--status"], ["--dump"], ["--back", "--no-way-back"]],
+)
+def test_options_that_contradict_each_other_are_refused(
+    tmp_path: Path, arguments: list[str]
+) -> None:
+    assert Home(tmp_path).pgha("import", *arguments).returncode == 2
+
+
+# --- obstacles ----------------------------------------------------------------------------------
+
+
+def test_a_plain_source_has_no_obstacles() -> None:
+    assert [*obstacles.refusals(survey()), *obstacles.differences(survey())] == []
+
+
+@pytest.mark.parametrize(
+    ("found", "text", "prevents_a_dump"),
+    [
+        (survey(version=19), "newer than PostgreSQL 18", True),
+        (survey(size=1001), "Enlarge the disks", True),
+        (survey(extensions=["vector"]), 'Name it in the "extensions"', True),
+        (survey(extensions=["hypopg"]), "postgresql_packages", True),
+        (survey(collations=["sv_SE"]), "lacks the collations sv_SE", True),
+        (survey(other_imports=["pgha_import_1"]), "another import", True),
+        (survey(replace(ORDERS, is_filtered=True)), "BYPASSRLS", True),
+        (
+            replace(survey(), roles=[role("ü")], locale={**C_UTF8, "encoding": "LATIN1"}),
+            "LATIN1 cannot use the roles ü",
+            True,
+        ),
+        (survey(in_recovery=True), "is a replica", False),
+        (survey(wal_level="replica"), "wal_level = replica", False),
+        (survey(free_slots=2), "3 free replication slots", False),
+        (survey(is_owner=False), 'GRANT "shop" TO "admin"', False),
+        (survey(replace(ORDERS, is_owned=False)), 'GRANT "shop" TO "admin"', False),
+        (survey(replace(ORDERS, has_key=False)), "without a key: public.orders", False),
+        (survey(replace(ORDERS, has_generated_column=True)), "generated column", False),
+        (replace(survey(), replication_error="denied."), "connection: denied. Give", False),
+    ],
+)
+def test_each_obstacle_is_named(found: Survey, text: str, prevents_a_dump: bool) -> None:
+    (refusal,) = obstacles.refusals(found)
+    assert text in refusal
+    assert [*obstacles.refusals(replace(found, is_dump=True))] == [refusal] * prevents_a_dump
+
+
+def test_a_way_back_that_would_stall_is_refused() -> None:
+    obstacles.require_way_back(SERVER, SERVER)
+    with pytest.raises(ClusterError, match="lc_monetary"):
+        obstacles.require_way_back(server(can_receive_money=False), SERVER)
+    with pytest.raises(ClusterError, match="wal_level"):
+        obstacles.require_way_back(SERVER, server(wal_level="replica"))
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        (("UTF8", "libc", "en_US.UTF-8", "en_US.UTF-8"), ("icu", "en-US", "C.UTF-8")),
+        (("LATIN1", "libc", "de_DE@euro", "de_DE@euro"), ("icu", "de-DE", "C")),
+        (("UTF8", "libc", "English_United States.1252", "x"), ("icu", "und", "C.UTF-8")),
+        (("UTF8", "libc", "C", "C"), ("builtin", "C", "C")),
+        (("UTF8", "libc", "C", "en_US.UTF-8"), ("builtin", "C.UTF-8", "C.UTF-8")),
+        (("SQL_ASCII", "libc", "en_US.UTF-8", "en_US.UTF-8"), ("builtin", "C", "C")),
+        (("UTF8", "icu", "sv-SE", "sv_SE.UTF-8"), ("icu", "sv-SE", "C.UTF-8")),
+    ],
+)
+def test_the_copy_gets_a_locale_that_every_host_has(
+    source: tuple[str, str, str, str], expected: tuple[str, str, str]
+) -> None:
+    encoding, provider, name, ctype = source
+    new = locales.nearest(
+        Locale(encoding=encoding, provider=provider, name=name, ctype=ctype, rules=None)
+    )
+    assert (new["encoding"], new["provider"], new["name"], new["ctype"]) == (encoding, *expected)
+
+
+# --- roles and settings -------------------------------------------------------------------------
+
+
+def test_no_imported_role_gets_power_over_the_cluster() -> None:
+    found = [
+        role("shop", "postgres", "pg_execute_server_program", "pg_monitor", is_superuser=True),
+        role("monitoring", "shop"),
+        role("app"),
+    ]
+    existing = ["postgres", "app", "pg_monitor", "pg_execute_server_program"]
+    verifiers = {"shop": "SCRAM", "monitoring": "SCRAM", "app": "SCRAM"}
+    assert [*roles.create(found, existing, verifiers)] == [
+        "CREATE ROLE \"shop\" LOGIN PASSWORD 'SCRAM'",
+        'CREATE ROLE "monitoring" ',
+        'GRANT "pg_monitor" TO "shop" WITH ADMIN FALSE, INHERIT TRUE, SET TRUE',
+    ]
+
+
+def test_parameters_are_copied_unless_they_would_harm_the_cluster() -> None:
+    parameters = [
+        ("shop", False, 'search_path="$user", "a, ""b""", public'),
+        ("app", False, "work_mem=1GB"),  # the cluster's own role
+        ("postgres", True, "work_mem=1GB"),
+        (None, False, "work_mem=1GB"),  # for all databases
+        (None, True, "default_transaction_read_only=on"),
+        (None, True, "synchronous_commit=off"),
+        (None, True, "session_preload_libraries=rare"),
+    ]
+    found = [role("shop"), role("app"), role("postgres")]
+    assert [*roles.parameters("d", server(parameters=parameters), found, ["shop"], "quorum")] == [
+        ("""ALTER ROLE "shop" SET "search_path" = '$user', 'a, "b"', 'public'""", True),
+        ("""ALTER DATABASE "d" SET "synchronous_commit" = 'off'""", False),
+        ("""ALTER DATABASE "d" SET "session_preload_libraries" = 'rare'""", False),
+    ]
+
+
+def test_the_settings_get_the_owner_and_the_roles_without_a_password() -> None:
+    found = [role("app"), role("web"), role("copied"), role("odd name"), role("postgres")]
+    copy = server(owner="postgres", extensions=["citext", "vector"])
+    assert settings.missing(cluster_with(), "shop", copy, found, ["copied"]) == {
+        "postgresql_roles": {"shop": {}, "web": {}},
+        "postgresql_databases": {"shop": {"owner": "shop", "extensions": ["vector"]}},
+    }
+
+
+def test_the_printed_settings_keep_those_that_exist() -> None:
+    entries: dict[str, dict[str, object]] = {
+        "postgresql_roles": {"owners": {"login": False}},
+        "postgresql_parameters": {"wal_level": "logical"},
+    }
+    file: dict[str, Any] = {"postgresql_parameters": {"work_mem": "1MB"}}
+    exec(settings.statements(entries, {*file}), file)  # noqa: S102  # as pyinfra reads the file
+    assert file["postgresql_roles"] == {"app": {}, "owners": {"login": False}}
+    assert file["postgresql_parameters"] == {"work_mem": "1MB", "wal_level": "logical"}
+
+
+def test_busy_tables_are_compared_again_and_others_as_time_allows() -> None:
+    def result(seconds: float, is_equal: bool = True) -> Result:
+        return Result(ORDERS, (1, 1), is_equal, is_equal, seconds)
+
+    results = [result(60), result(2), result(1), result(3, is_equal=False)]
+    assert [each.seconds for each in switch.within_time(results)] == [3, 1]

@@ -1,0 +1,68 @@
+"""The cause of a failure, found in what PostgreSQL, Patroni, pgBackRest and etcd have logged."""
+
+import pytest
+
+from pgha.systems.logs import Cause, last_cause
+
+START = "2026-12-17 20:59:18.199 UTC [265] "
+LOGS: dict[str, tuple[list[str], Cause]] = {
+    "nothing": ([f"{START}LOG:  database system is ready to accept connections"], Cause()),
+    "fatal_error_with_a_hint": (
+        [
+            f'{START}FATAL:  directory "/srv/far" does not exist',
+            f"{START}HINT:  Create this directory for the tablespace before restarting the server.",
+            f"{START}CONTEXT:  WAL redo at 0/3000060 for Tablespace/CREATE: 16384 /srv/far",
+            f"{START}LOG:  database system is shut down",
+            "2026-12-17 20:59:20,001 INFO: postmaster pid=265",
+        ],
+        Cause(
+            'directory "/srv/far" does not exist',
+            "Create this directory for the tablespace before restarting the server.",
+            is_fatal=True,
+        ),
+    ),
+    "rejected_sessions": (
+        [
+            f'{START}FATAL:  could not access file "none": No such file or directory',
+            f"{START}FATAL:  the database system is starting up",
+            f'{START}FATAL:  password authentication failed for user "app"',
+            f"{START}HINT:  Not about the server.",
+        ],
+        Cause('could not access file "none": No such file or directory', is_fatal=True),
+    ),
+    "replication_is_rejected": (
+        [
+            f'{START}FATAL:  could not connect: FATAL:  role "r" does not exist',
+            f"{START}FATAL:  could not connect: Connection refused",
+            f"{START}FATAL:  could not connect: FATAL:  the database system is starting up",
+        ],
+        Cause('could not connect: FATAL:  role "r" does not exist', is_fatal=True),
+    ),
+    "failed_queries": ([f'{START}ERROR:  relation "orders" does not exist'], Cause()),
+    "error_of_patroni": (
+        ["2026-12-17 20:59:20,001 ERROR: failed to bootstrap from leader 'node1'"],
+        Cause("failed to bootstrap from leader 'node1'"),
+    ),
+    "patroni_exits": (
+        ["2026-12-17 20:59:20,001 CRITICAL: system ID mismatch, node node1 belongs to another"],
+        Cause("system ID mismatch, node node1 belongs to another", is_fatal=True),
+    ),
+    "error_of_pgbackrest": (
+        ["2026-12-17 20:59:20.001 P00  ERROR: [073]: unable to restore to missing path '/srv'"],
+        Cause("[073]: unable to restore to missing path '/srv'"),
+    ),
+    "etcd": (
+        [
+            '{"level":"warn","msg":"slow"}',
+            '{"level":"fatal","msg":"failed to open","error":"no space left on device"}',
+            '{"level":"info","msg":"FATAL: not an error"}',
+            "{broken",
+        ],
+        Cause("failed to open: no space left on device", is_fatal=True),
+    ),
+}
+
+
+@pytest.mark.parametrize(("lines", "cause"), LOGS.values(), ids=LOGS)
+def test_last_cause(lines: list[str], cause: Cause) -> None:
+    assert last_cause(lines) == cause
