@@ -4,7 +4,7 @@
 PYTHON ?= python3
 BIN := .venv/bin
 
-.PHONY: help setup cluster demo docs test lint unit e2e test-long test-backup test-alerts test-faults test-random \
+.PHONY: help setup cluster demo docs test lint unit short e2e test-long test-backup test-alerts test-faults test-random \
     test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
     bench bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
@@ -30,7 +30,7 @@ cluster: .venv/ready  ## create clusters/NAME with an inventory and settings: ma
 demo: .venv/ready  ## deploy a cluster on six containers and check it (about five minutes)
 	@$(BIN)/python -m tests.testbed.demo
 
-test: lint unit e2e debian-smoke el-smoke  ## run what must pass before a change lands (about 50 minutes)
+test: lint unit short  ## run what must pass before a change lands (about 25 minutes)
 
 lint: .venv/ready docs  ## check style, types, words and links
 	$(BIN)/ruff check .
@@ -67,9 +67,13 @@ ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
 SITE_TESTS := tests/e2e/test_sites.py
 
+short: export PGHA_TESTBED = pgha-test
+short: .venv/ready  ## deploy containers, and take one short way through every procedure
+	$(call on_containers,--exitfirst tests/e2e/short)
+
 e2e: export PGHA_TESTBED = pgha-test
-e2e: .venv/ready  ## run the tests that need real services in containers
-	$(call on_containers,-m "e2e and not long" tests/e2e)
+e2e: .venv/ready  ## run the quick tests of each component in containers
+	$(call on_containers,-m "e2e and not long" --ignore tests/e2e/short tests/e2e)
 
 test-long: export PGHA_TESTBED = pgha-test
 test-long: .venv/ready  ## run the slower tests: changed settings, CA rotation, databases, drivers
@@ -144,7 +148,10 @@ test-el9: export PGHA_BASE = el9
 test-el8 test-el9: .venv/ready
 	$(call on_containers,-m el tests/e2e)
 
-test-all: test test-long test-backup test-alerts test-faults test-upgrades test-lifecycle test-sites test-import test-adopt test-el bench bench-failover bench-backup  ## run all of it (half a day)
+test-all: lint unit  ## run every module and system, or some: SUITES="sites el8"; it can be resumed
+	$(BIN)/python -m tests.testbed build --hardened
+	@$(BIN)/python -m tests.suites $(SUITES)
+	@PGHA_TESTBED=pgha-test $(BIN)/python -m tests.testbed down >/dev/null
 
 bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
 	$(BIN)/python -m tests.bench.deploy

@@ -1,28 +1,36 @@
-# This workflow has never run. docs/limits.md lists what is not tested.
+# actionlint has checked this workflow, but GitHub has never run it.
 name: ci
 on:
   push:
   pull_request:
+  schedule:
+    - cron: "0 2 * * *"
+  workflow_dispatch:
 
 jobs:
-  unit:
-    runs-on: ubuntu-24.04
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
-        with: {python-version: "3.11"}
-      - run: make lint unit
-
   # With the real packages of PGDG, which the test hosts use where they can reach its repository.
-  debian:
+  test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
-      - run: make e2e
-      - run: make debian-smoke
+      - run: make test
+
+  test-all:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 350
+    steps:
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 0} # the tests deploy the released versions, too
+      - uses: actions/setup-python@v5
+        with: {python-version: "3.11"}
+      - run: make test-all
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with: {name: logs, path: .testbed/suites, include-hidden-files: true}
 
   # The real packages of Rocky Linux and PGDG, which the emulated hosts do not have.
   rocky:

@@ -1,25 +1,27 @@
 """`pgha adopt` takes over servers that are in use, and gives them back. Each test has new hosts."""
 
-import os
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.moving import APT, Client, kill_after, pgha, writing
-from tests.testbed.hosts import known_hosts, ssh_key, subnet
+from tests.e2e.support.adopting import (
+    ADDRESS,
+    ADOPT,
+    DATA,
+    NETWORK,
+    OTHER_HOSTS,
+    UNDO,
+    assert_nothing_is_lost,
+    client,
+    install,
+    make_home,
+)
+from tests.e2e.support.moving import APT, kill_after, pgha, writing
 
 pytestmark = pytest.mark.long
 
-NETWORK = subnet(bed.NAME)
-ADDRESS = {name: host.address for name, host in bed.HOSTS.items()}
-OTHER_HOSTS = (
-    "--haproxy", ADDRESS["haproxy"], "--backup", ADDRESS["pgbackrest"], "--clients", NETWORK,
-    "--user", "deploy",
-)  # fmt: skip
-ADOPT, UNDO = ("adopt", "--confirm", "shop"), ("adopt", "--undo", "--confirm", "shop")
 PHASES = (
     "save the old setup", "packages", "certificates", "etcd", "restart the primary", "haproxy",
     "open the primary", "restart the replicas",
@@ -49,15 +51,6 @@ END
 sed -i 's/; /\\n    /g' /etc/haproxy/haproxy.cfg
 systemctl restart haproxy
 """
-DATA = """
-CREATE ROLE shop LOGIN PASSWORD 'short';
-CREATE DATABASE shop OWNER shop;
-ALTER SYSTEM SET random_page_cost = 1.5;
-SELECT pg_reload_conf();
-\\connect shop
-SET ROLE shop;
-CREATE TABLE orders (token uuid PRIMARY KEY);
-"""
 # All that an adoption changes of the old services.
 FINGERPRINT = """
 cd /; sha256sum /etc/postgresql/*/main/*.conf /var/lib/postgresql/*/main/*.conf /etc/default/etcd \
@@ -70,43 +63,14 @@ STARTS = "journalctl -o cat -u patroni | grep -c 'LOG:  starting PostgreSQL'"
 
 @pytest.fixture
 def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Bare hosts, and the home directory of a user whose SSH configuration has their key."""
+    """Bare hosts, and the home directory of their user."""
     states.enter_bare()
-    config = tmp_path / ".ssh" / "config"
-    config.parent.mkdir()
-    config.write_text(
-        f"Host *\nIdentityFile {ssh_key(bed.NAME)}\nUserKnownHostsFile {known_hosts(bed.NAME)}\n"
-    )
-    ssh = tmp_path / "ssh"  # OpenSSH ignores the variable HOME
-    ssh.write_text(f'#!/bin/sh\nexec /usr/bin/ssh -F {config} "$@"\n')
-    ssh.chmod(0o755)
-    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
-    monkeypatch.setenv("HOME", str(tmp_path))
-    return tmp_path
-
-
-def install(scripts: dict[str, str]) -> None:
-    def run(host: str) -> None:
-        bed.on(host, 'bash -ec "$(cat)"', stdin=scripts[host], timeout=deadlines.INSTALL)
-
-    with ThreadPoolExecutor() as pool:
-        list(pool.map(run, scripts))
-
-
-def client(host: str, port: int) -> Client:
-    conninfo = f"host={ADDRESS[host]} port={port} user=shop password=short dbname=shop"
-    return Client(conninfo, "INSERT INTO orders VALUES ('{}')")
+    return make_home(tmp_path, monkeypatch)
 
 
 def use_own_packages(folder: Path) -> None:
     with (folder / "group_data" / "all.py").open("a") as file:
         file.write('packages_source = "distribution"\npostgresql_min_free_mib = 256\n')
-
-
-def assert_nothing_is_lost(node: str, *clients: Client) -> None:
-    tokens = {*bed.sql(node, "\\connect shop\nTABLE orders").split()}
-    for each in clients:
-        assert each.acknowledged.keys() - tokens == set()
 
 
 def assert_is_a_cluster(folder: Path) -> None:

@@ -166,9 +166,14 @@ postgresql_databases = {"app": {"owner": "app", "slots": {"feed": {"plugin": "te
 """
 
 
+def commands(text: str) -> str:
+    """Return commands of the page, which confirm what a deploy asks."""
+    return printed("sites", text).replace(" deploy", " deploy -y")
+
+
 def follow_page(text: str) -> str:
-    """Run commands of the page beside both folders, and confirm what a deploy asks."""
-    return PARIS.run(f"cd ..\n{printed('sites', text).replace(' deploy', ' deploy -y')}")
+    """Run commands of the page beside both folders."""
+    return PARIS.run(f"cd ..\n{commands(text)}")
 
 
 def roles(seconds: float = deadlines.REJOIN) -> tuple[Site, Site]:

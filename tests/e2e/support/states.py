@@ -87,6 +87,11 @@ PG17_OF_PGDG = State("pg17-of-pgdg", _upgrade_to_pgdg, PG17)
 TWO_SITES = State("two-sites", sites.deploy_both, None, {"PGHA_NODES": "6"}, sites.roles)
 
 
+def base() -> str:
+    """Return what the hosts run."""
+    return os.environ.get("PGHA_BASE") or system.DEFAULT_BASE
+
+
 def is_kept() -> bool:
     return os.environ.get("PGHA_KEEP") == "1"
 
@@ -108,13 +113,12 @@ def enter(state: State) -> None:
         if state is not TWO_SITES:
             bed.deploy()
         return
-    base = os.environ.get("PGHA_BASE") or system.DEFAULT_BASE
-    parts = (state.name, base, str(len(bed.NODES)), os.environ.get("PGHA_RELEASE"))
+    parts = (state.name, base(), str(len(bed.NODES)), os.environ.get("PGHA_RELEASE"))
     name, hosts = (
         re.sub(r"\W", "-", "-".join(filter(None, parts))),
         [*bed.HOSTS.values(), bed.OUTSIDER],
     )
-    version = _version(base)
+    version = _version(base())
     if not snapshots.exists(bed.NAME, name, version):
         enter(state.parent) if state.parent else enter_bare(True, **state.environment)
         bed.select(state.environment)

@@ -1,0 +1,1 @@
+"""One short way through every procedure: the end-to-end tests of `make test`."""

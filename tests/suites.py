@@ -1,0 +1,151 @@
+"""Run every module of the end-to-end tests, and print a table of the results: `make test-all`.
+
+    python -m tests.suites [NAME ...]
+
+A failure stops nothing. After an interruption or a failure, the same command continues: it skips
+what has passed with the same files. With names, only the suites that contain one of them run.
+"""
+
+import hashlib
+import json
+import os
+import re
+import subprocess
+import sys
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+
+from tests.testbed.hosts import STATE
+
+ROOT = STATE.parent
+RESULTS = STATE / "suites"
+TESTBED = {"PGHA_TESTBED": os.environ.get("PGHA_TESTBED", "pgha-test")}
+# The tests that also run on other systems, by their markers.
+SYSTEMS = {
+    "debian13-pg17": "smoke or debian_smoke",
+    "forky-pg19": "smoke or debian_smoke",
+    "el8": "el",
+    "el9": "el",
+}
+# Each fault once, and the same rounds of the search each time.
+OPTIONS = {
+    "faults": {"PGHA_FAULTS": "every", "PGHA_ROUNDS": "1", "PGHA_SEED": "1"},
+    "random": {"PGHA_ROUNDS": "4", "PGHA_SEED": "1"},
+}
+
+
+@dataclass(frozen=True)
+class Suite:
+    """One run of pytest.
+
+    + modules: that can be part of it
+    """
+
+    name: str
+    modules: Sequence[Path]
+    marker: str = "e2e"
+    environment: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def log(self) -> Path:
+        return RESULTS / f"{self.name.replace('/', '-')}.log"
+
+
+@dataclass(frozen=True)
+class Result:
+    """How a suite has ended.
+
+    + version: of the files that it depends on
+    + summary: as pytest prints it, such as "1 failed, 7 passed"
+    """
+
+    version: str
+    passed: bool
+    summary: str
+    seconds: float
+
+
+def suites() -> list[Suite]:
+    folder = ROOT / "tests" / "e2e"
+    modules = sorted(folder.rglob("test_*.py"))
+    names = (str(each.relative_to(folder).with_suffix("")).replace("test_", "") for each in modules)
+    return [
+        *(Suite(n, [m], "e2e", OPTIONS.get(n, {})) for n, m in zip(names, modules, strict=True)),
+        *(Suite(base, modules, marker, {"PGHA_BASE": base}) for base, marker in SYSTEMS.items()),
+    ]
+
+
+def version(suite: Suite) -> str:
+    """Return a hash of all files but the pages, and the modules of tests in other suites."""
+    listed = subprocess.check_output(
+        ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, text=True
+    )
+    paths = (ROOT / name for name in sorted(listed.split("\0")))
+    shared = [p for p in paths if p.is_file() and p.suffix != ".md" and p.name[:5] != "test_"]
+    return hashlib.sha256(b"".join(p.read_bytes() for p in [*shared, *suite.modules])).hexdigest()
+
+
+def run(suite: Suite) -> Result:
+    command = [sys.executable, "-m", "pytest", "-v", "--tb=short", "--durations=0"]
+    began, files = time.monotonic(), version(suite)
+    with suite.log.open("w") as log:
+        status = subprocess.run(
+            [*command, "-m", suite.marker, *map(str, suite.modules)], cwd=ROOT,
+            env={**os.environ, **TESTBED, **suite.environment},
+            stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
+        ).returncode  # fmt: skip
+    last = suite.log.read_text(errors="replace").strip().rpartition("\n")[2]
+    counts = re.findall(r"\d+ (?:passed|failed|skipped|errors?)", last)
+    return Result(files, status == 0, ", ".join(counts) or "no result", time.monotonic() - began)
+
+
+def line(name: str, result: Result) -> str:
+    minutes, seconds = divmod(round(result.seconds), 60)
+    outcome = "passed" if result.passed else "FAILED"
+    return f"{name:<26} {outcome}  {minutes:>3}:{seconds:02}  {result.summary}"
+
+
+def table(results: Mapping[str, Result]) -> str:
+    passed = sum(result.passed for result in results.values())
+    seconds, summary = (
+        sum(r.seconds for r in results.values()),
+        f"{passed} of {len(results)} suites",
+    )
+    total = Result("", passed == len(results), summary, seconds)
+    return "\n".join(line(*row) for row in [*results.items(), ("all", total)])
+
+
+def main(names: Sequence[str]) -> int:
+    RESULTS.mkdir(parents=True, exist_ok=True)
+    file = RESULTS / "results.json"
+    saved = json.loads(file.read_text()) if file.exists() else {}
+    chosen = [suite for suite in suites() if any(name in suite.name for name in names or [""])]
+    if not chosen:
+        sys.exit(
+            f"there is no such suite\n    HINT: Suites are {', '.join(s.name for s in suites())}."
+        )
+    results = {}
+    for number, suite in enumerate(chosen, 1):
+        earlier = Result(**saved[suite.name]) if suite.name in saved else None
+        is_done = earlier and earlier.passed and earlier.version == version(suite)
+        progress = "has passed before" if is_done else f"{time.strftime('%H:%M')}, see {suite.log}"
+        print(f"[{number}/{len(chosen)}] {suite.name}: {progress}", flush=True)
+        results[suite.name] = result = earlier if earlier and is_done else run(suite)
+        saved[suite.name] = asdict(result)
+        file.write_text(json.dumps(saved))
+        print(f"    {line(suite.name, result)}", flush=True)
+    print(f"\n{table(results)}")
+    if not all(result.passed for result in results.values()):
+        print("\nThe same command runs the failed suites again.")
+        return 1
+    file.write_text(json.dumps({name: saved[name] for name in saved.keys() - results.keys()}))
+    return 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main(sys.argv[1:]))
+    except KeyboardInterrupt:
+        sys.exit("\ninterrupted; the same command continues")
