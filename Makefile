@@ -4,7 +4,7 @@
 PYTHON ?= python3
 BIN := .venv/bin
 
-.PHONY: help setup cluster demo docs test lint unit short e2e test-long test-backup test-alerts test-faults test-random \
+.PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
     test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
     bench bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
@@ -49,6 +49,9 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
 unit: .venv/ready $(BIN)/promtool  ## run the tests that need no hosts
 	$(BIN)/pytest -q $(FACT_TESTS)
 	$(BIN)/pytest -q -n auto -m "not e2e" $(FACT_TESTS:%=--ignore=%)
+
+test-matrix: .venv/ready  ## run every command in every state of a simulated cluster (five minutes)
+	PGHA_MATRIX=whole $(BIN)/pytest -q -n auto tests/day2/test_matrix.py
 
 # $(1): the tests to run. They use a testbed of their own, so a running demo is not affected. The Docker
 # engine and the image are ready before the first test, whose deadline they would exceed. After a

@@ -32,6 +32,7 @@ from operations import (
     tls,
 )
 from operations.patroni import logins
+from operations.procedures.leaving import remove
 from operations.secrets import save_secrets
 
 node, steps = preflight.check()  # refuses an unsafe run, and prints what will change
@@ -69,4 +70,5 @@ for secrets in host.loop(steps):  # only a new CA takes more than one step
     if run.includes_phase("etcd") and run.includes_phase("patroni"):
         etcd.delete_old_users(node, secrets)  # every host has the new passwords by now
     record.deploy(node, secrets)
+remove.end_abandoned(node)
 status.deploy(node, after_deploy=True)

@@ -12,5 +12,5 @@ from operations import checks, preflight
 from operations.secrets import require_secrets
 
 secrets = require_secrets("the checks log in with the application's password")
-if node := preflight.node_or_none():
+if node := preflight.enter_if_fit():
     checks.deploy(node, secrets)

@@ -43,7 +43,7 @@ class Control(Protocol):
     def power(self, host: str, action: PowerAction) -> None:
         """Do what a power supply or a hypervisor can do to a host."""
 
-    def pyinfra(self, *arguments: str) -> None:
+    def pyinfra(self, script: str, /, *arguments: str) -> None:
         """Run pyinfra on the cluster's inventory."""
 
 

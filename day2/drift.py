@@ -13,4 +13,4 @@ from operations import preflight, run
 from operations.checks import drift
 
 local.include(run.DEPLOY)
-drift.collect(preflight.node())
+drift.collect(preflight.enter())

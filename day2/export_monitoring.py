@@ -12,6 +12,6 @@ from operations.monitoring import server
 from operations.secrets import require_secrets
 
 secrets = require_secrets("the CA signs the certificate")
-cluster = preflight.node().cluster
+cluster = preflight.enter().cluster
 if run.first_of(cluster.hosts):
     server.export_configuration(cluster=cluster, secrets=secrets)

@@ -12,17 +12,14 @@ missing (INSERT … SELECT), then drop the schema.
 """
 
 from operations import preflight
-from operations.preflight import lock
 from operations.procedures.restore import recover, tables
 from operations.secrets import require_secrets
 
-node = preflight.node()
+node = preflight.enter()
 
 if node.is_repository:
     request = tables.request_of_run(node.cluster)
     secrets = require_secrets("loading needs the application's password") if request.load else None
-    if secrets:
-        lock.take()
     recover.flush_wal(node=node)
     tables.dump(node=node, request=request)
     if secrets:

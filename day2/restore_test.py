@@ -9,7 +9,7 @@ week.
 from operations import preflight
 from operations.checks import backups
 
-node = preflight.node()
+node = preflight.enter()
 
 if node.is_repository:
     backups.run_restore_test(node=node)

@@ -5,5 +5,5 @@ pyinfra inventory.py day2/status.py -y
 
 from operations import preflight, status
 
-if node := preflight.node_or_none():
-    status.deploy(node)
+if node := preflight.enter_if_fit():
+    status.print_status(node=node, findings=preflight.survey().findings)

@@ -14,5 +14,6 @@ from operations.procedures import switchover
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 
+switchover.announce(node)
 switchover.deploy(node, secrets, run.options().candidate)
 status.deploy(node)

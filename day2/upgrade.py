@@ -12,6 +12,7 @@ continues it.
 from operations import checks, preflight, run, status
 from operations.procedures import upgrade
 from operations.procedures.upgrade import planning
+from pgha.tasks import command
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 steps = planning.plan_upgrade(node)
@@ -20,4 +21,6 @@ if steps:
     upgrade.deploy(node, secrets, steps)
     run.barrier("health checks")
     checks.deploy(node, secrets)
-    status.print_note("Now run deploy.py: it updates extensions, and uses what new versions offer.")
+    status.print_note(
+        f"Now run {command('deploy')}: it updates extensions, and uses what new versions offer."
+    )

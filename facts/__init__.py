@@ -20,6 +20,9 @@ SHELL = f"""sh -c '{USUAL}; exec "$0" "$@"' sh"""
 MARK = "pgha-output"
 MARKING_SHELL = f"""sh -c '{USUAL}; echo {MARK}; exec "$0" "$@"' sh"""
 
+DOWN: set[str] = set()
+"""The hosts that did not answer over SSH. Their services get only a moment to answer."""
+
 
 def own_output(lines: list[str]) -> list[str]:
     """Return what a command has printed after the mark; without a mark, return all lines."""

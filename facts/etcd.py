@@ -9,7 +9,7 @@ from typing_extensions import override
 from facts import Fact
 from pgha.cluster import ETCDCTL
 from pgha.safety import EtcdMember
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 
 T = TypeVar("T")
 
@@ -98,6 +98,24 @@ def _is_full(answer: dict[str, Any]) -> bool:
     """Return whether a member is unhealthy only because of the alarm NOSPACE of any member."""
     prefix, _, alarms = answer.get("error", "").partition("Active Alarm(s): ")
     return not prefix and {*alarms.split()} == {"NOSPACE"}
+
+
+class EtcdHasLeader(Fact[bool]):
+    """Return whether this host's member belongs to a quorum. It does not wait for the others."""
+
+    default = bool
+
+    @override
+    def command(self, url: str) -> StringCommand:
+        identity = ServiceIdentity("etcd", "")
+        return StringCommand(
+            f"{PATRONI_CURL} --cert {identity.certificate} --key {identity.key} {url}/metrics"
+            " 2>/dev/null | grep '^etcd_server_has_leader 1' || true"
+        )
+
+    @override
+    def process(self, output: list[str]) -> bool:
+        return bool(output)
 
 
 class EtcdStatus(_Etcdctl[list[dict[str, Any]]]):

@@ -10,7 +10,6 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.as_owner import AS_OWNER
-from pgha.procedures.upgrade.major import WORK
 from pgha.systems.sizing import Hardware
 
 TIME_SERVICES = "systemd-timesyncd ntpsec ntp ntpd openntpd ptp4l phc2sys"
@@ -140,8 +139,6 @@ class DataDirectoryState(TypedDict):
     + version: of the PostgreSQL cluster, "" if there is none
     + free_mib: free space on its file system
     + managed: whether Patroni's configuration names this directory
-    + restoring: whether a restore is unfinished
-    + upgrading: whether this host has the plan of a major upgrade
     + dynamic: the dynamic configuration that Patroni has applied here, {} if there is none
     """
 
@@ -149,8 +146,6 @@ class DataDirectoryState(TypedDict):
     version: str
     free_mib: int
     managed: bool
-    restoring: bool
-    upgrading: bool
     dynamic: dict[str, Any]
 
 
@@ -178,8 +173,6 @@ class DataDirectory(Fact[DataDirectoryState | None]):
             " while ! as_owner test -d $dir; do dir=$(dirname $dir); done;"
             " echo free=$(df -Pk $dir | awk 'NR == 2 { print int($4 / 1024) }');"
             f" echo managed=$(grep -c '^ *data_dir:.*'{data}'\"*$' {config} 2>/dev/null);"
-            f" echo restoring=$(as_owner ls {data}.restore/plan 2>/dev/null);"
-            f" ls {WORK}/plan 2>/dev/null | sed s/^/upgrading=/;"
             f" printf 'dynamic=%s\\n' \"$(as_owner cat {data}/patroni.dynamic.json 2>/dev/null)\""
         )
 
@@ -193,7 +186,5 @@ class DataDirectory(Fact[DataDirectoryState | None]):
             version=values["version"],
             free_mib=int(values["free"]),
             managed=values["managed"] not in ("", "0"),
-            restoring=values["restoring"] != "",
-            upgrading="upgrading" in values,
             dynamic=json.loads(values["dynamic"] or "{}"),
         )

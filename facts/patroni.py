@@ -7,7 +7,7 @@ from typing import Any, TypedDict, TypeVar
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
-from facts import Fact
+from facts import DOWN, Fact
 from facts.as_owner import AS_OWNER
 from pgha.safety import PatroniMember, lowers
 from pgha.tls import PATRONI_CURL
@@ -99,10 +99,13 @@ class PatroniStatus(_RestApi[list[PatroniMember] | None]):
     @override
     def command(self, urls: dict[str, str]) -> StringCommand:
         pairs = " ".join(f"{name}={url}/patroni" for name, url in urls.items())
+        down = " ".join(sorted(DOWN & urls.keys()))
         return StringCommand(
+            f"for pair in {pairs}; do name=${{pair%%=*}} wait=5; for down in {down}; do"
+            ' [ "$down" != "$name" ] || wait=0.5; done;'
             # Not echo, which expands backslashes in JSON (dash).
-            f"for pair in {pairs}; do printf '%s %s\\n' \"${{pair%%=*}}\""
-            f' "$({PATRONI_CURL} "${{pair#*=}}" 2>/dev/null || echo null)"; done'
+            f""" printf '%s %s\\n' "$name" "$({PATRONI_CURL} --connect-timeout $wait"""
+            ' "${pair#*=}" 2>/dev/null || echo null)"; done'
         )
 
     @override
@@ -141,6 +144,7 @@ def _status(name: str, answer: dict[str, Any], written: int) -> PatroniMember:
         only_lowers=bool(lowered) and lowered == set(reasons),
         replayed=_lsn(answer, "replayed_location") or None,
         reasons=tuple(reasons),
+        is_paused=bool(answer.get("pause")),
     )
 
 

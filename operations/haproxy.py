@@ -16,6 +16,7 @@ from pgha.hosts import Host, unique
 from pgha.metrics import PORTS
 from pgha.secrets import Secrets
 from pgha.systems.versions import Feature
+from pgha.tasks import command
 from pgha.tls import CA_FILE, ServiceIdentity
 
 UNIT = "haproxy.service"
@@ -105,7 +106,7 @@ def check_writes(node: Node, secrets: Secrets) -> None:
         "a write through HAProxy",
         lambda: not write_error(node, secrets),
         WRITES_SECONDS,
-        "Look at `pyinfra inventory.py verify.py -y`.",
+        f"Look at {command('check')}.",
         look=lambda: Seen(write_error(node, secrets)),
     )
     host.noop("writes reach the primary")

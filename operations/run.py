@@ -19,17 +19,19 @@ from pyinfra.context import ctx_state
 from operations import operation
 from operations.util import connection, inventories, other_site
 from operations.util.errors import report_errors
-from operations.util.screen import Screen, current, in_own_terms, terminal
+from operations.util.screen import clear, current, terminal
 from pgha import PROJECT
-from pgha.cluster import GROUPS, Cluster
+from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.hosts import Host
+from pgha.hosts import GROUPS, Host
 from pgha.inventory import user_files
 from pgha.inventory.names import check_data_names
 from pgha.inventory.validation import read_options
 from pgha.settings.options import Options
+from pgha.tasks import ANY, TASKS, Task, command, of_script
 
 DEPLOY = str(PROJECT / "deploy.py")
+SCRIPTS = (Path(DEPLOY), PROJECT / "verify.py", *PROJECT.glob("day2/*.py"))
 
 # The phases in their order, and the groups whose hosts take part in each.
 PHASES = {
@@ -45,9 +47,6 @@ PHASES = {
     "monitoring": GROUPS,
 }
 
-# These scripts change nothing, so they continue with the hosts that are left.
-READ_ONLY = {"verify.py", "day2/status.py", "day2/show_secrets.py"}
-
 command_line: dict[str, Any] = {}
 """pyinfra's options. config.py stores them, since click gives them to the main greenlet only."""
 
@@ -55,48 +54,64 @@ unfit_hosts: dict[str, tuple[str, str]] = {}
 """By host name, why a health check leaves out a host that answers, and what to do."""
 
 
+absent: set[str] = set()
+"""The members whose Patroni does not answer, and without which the user wants to continue."""
+
 _reports: list[str] = []
 _exit_status: list[int] = []
 
 
-def start(options: dict[str, Any], screen: object) -> None:
-    """Take over pyinfra's options and, if `pgha` has started this run, its screen.
+def start(options: dict[str, Any]) -> None:
+    """Take over pyinfra's options.
 
     Raises DeployError for an inventory that Python cannot read, for unknown names in `--data`, and
     for options with which hosts would not wait for each other.
     """
     command_line.update(options)
-    if isinstance(screen, Screen):
-        screen.watch(state)
-    names = [item.partition("=")[0] for item in options.get("data", ())]
     with report_errors():
         user_files.check(Path(options["inventory"]))
-        for script in scripts():
-            check_data_names(script, names)
+        for each in tasks():
+            check_data_names(each, _data())
         for option in ("serial", "no_wait"):
-            if options.get(option) and not READ_ONLY.issuperset(scripts()):
+            if options.get(option) and (task().locks or task().runs_in != ANY):
                 raise ClusterError(
                     f"cannot run with --{option.replace('_', '-')}: the hosts wait for each other",
                     "Leave this option out.",
                 )
 
 
-def scripts() -> list[str]:
-    """Return the scripts of this project that this run executes, such as "day2/status.py"."""
+def _data() -> dict[str, str]:
+    return dict(item.partition("=")[::2] for item in command_line.get("data", ()))
+
+
+def tasks() -> list[Task]:
+    """Return the tasks that the command line names."""
+    if "task" in command_line:
+        return [TASKS[command_line["task"]]]
     paths = [Path(name).resolve() for name in command_line.get("operations", ())]
-    return [str(path.relative_to(PROJECT)) for path in paths if path.is_relative_to(PROJECT)]
+    own = [path for path in paths if path in SCRIPTS]
+    return [of_script(str(path.relative_to(PROJECT)), _data()) for path in own]
+
+
+def task() -> Task:
+    """Return the task of this run. A script of the user's own counts as a deploy."""
+    return max(tasks(), key=lambda each: each.locks, default=TASKS["deploy"])
+
+
+def needs() -> set[str]:
+    """Return the groups whose hosts must all answer."""
+    phases = [name.strip() for name in _data().get("phases", "").split(",")]
+    return {group for name in phases for group in PHASES.get(name, GROUPS)} & {*task().needs}
 
 
 def is_preview() -> bool:
     """Return whether this run only shows what a deploy would change."""
-    return bool(command_line.get("dry")) or "day2/drift.py" in scripts()
+    return bool(command_line.get("dry")) or task().name == "drift"
 
 
 def echo(text: str) -> None:
     """Print on stdout. With --json, stdout contains only pyinfra's own document."""
-    if screen := current():
-        screen.clear()
-        text = in_own_terms(text)
+    clear()
     click.echo(text, err=bool(command_line.get("json_output")))
 
 
@@ -126,7 +141,7 @@ def cluster() -> Cluster:
     require_hosts()
     own = inventories.cluster_of(inventory)
     # The folder of a lost site may be lost, too.
-    is_alone = "day2/site_promote.py" in scripts()
+    is_alone = task().name == "site promote"
     return own if is_alone else other_site.linked(own, inventory_directory())
 
 
@@ -161,23 +176,15 @@ def includes_host(member: Host) -> bool:
     return bool(state.is_host_in_limit(inventory.get_host(member.name)))
 
 
-def drop_host(reason: str, hint: str) -> None:
-    """Continue without this host, and report the reason in the check of the hosts."""
-    unfit_hosts[host.name] = reason, hint
-    state.fail_hosts({inventory.get_host(host.name)})
+def is_member(node: Node) -> bool:
+    """Return whether a host is a database host, and this run expects its Patroni to work."""
+    return node.is_postgres and node.name not in absent
 
 
-def require_all_hosts() -> None:
-    """Refuse a run that leaves hosts out (ClusterError)."""
-    active = active_hosts()
-    missing = [member.name for member in cluster().hosts if member.name not in active]
-    if missing:
-        raise ClusterError(
-            f"{missing[0]} is excluded from this run and would no longer trust the other hosts'"
-            " certificates",
-            "Run again without --limit and --exclude. If the host is lost permanently, replace it"
-            " first.",
-        )
+def drop_host(name: str, error: ClusterError) -> None:
+    """Continue without a host, and report the reason in the check of the hosts."""
+    unfit_hosts[name] = error.problem, error.hint
+    state.fail_hosts({inventory.get_host(name)})
 
 
 def finish() -> None:
@@ -193,8 +200,8 @@ def finish() -> None:
 def interrupt(*_: object) -> NoReturn:
     """End this run after Ctrl-C."""
     click.echo(
-        "interrupted\n    HINT: Look at day2/status.py. If the work is not complete, run the same"
-        " command again.",
+        f"interrupted\n    HINT: Look at `{command('status')}`. If the work is not complete, run"
+        " the same command again.",
         file=terminal(),
     )
     sys.exit(130)

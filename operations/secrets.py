@@ -19,6 +19,7 @@ from pgha.deploy.record import Record
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets, ca_rotation, store
 from pgha.secrets.store import Source
+from pgha.tasks import command
 from pgha.tls import CertificateAuthority, client_certificate, new_ca, utc_now
 
 SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
@@ -189,7 +190,7 @@ def write_client_certificate(secrets: Secrets) -> Commands:
     if role not in cluster.postgresql.roles:
         raise ClusterError(
             f"there is no role {role}" if role else "no role given",
-            "Add --data role=<name> with a name in postgresql_roles.",
+            f"Name one of postgresql_roles: {command('client-certificate', role='ROLE')}.",
         )
 
     def write() -> None:

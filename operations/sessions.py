@@ -1,148 +1,150 @@
-"""Commands on a host of the cluster, over SSH as the user that deploys."""
+"""Tasks without a script: commands on a host, over ssh as the user that deploys."""
 
-import json
 import os
-import re
 import shlex
 import subprocess
 import sys
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
-from typing import Any, NoReturn
+from typing import Any, NoReturn, TypeAlias
 
 import click
+import gevent
+from pyinfra import inventory
+from pyinfra.api import Config, State
+from pyinfra.api.connect import connect_all, disconnect_all
+from pyinfra.context import ctx_config, ctx_host, ctx_inventory, ctx_state
 
-from pgha.cluster import SOCKET_DIR, Cluster
+from operations import preflight, run
+from operations.preflight import hosts
+from operations.util import connection
+from operations.util.screen import Screen
+from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.inventory import user_files
-from pgha.systems import platforms
-from pgha.systems.platforms import Platform
-from pgha.tls import PATRONI_CURL
+from pgha.hosts import Host
+from pgha.safety import leader
+from pgha.tasks import ANY
 
 CONNECT_SECONDS = 5
-LEADERS = ("leader", "standby_leader")
-HEALTHY = ("running", "streaming")
+NEEDS_PASSWORD, NO_LOGIN = 77, 255  # exit statuses
+# On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
+CLEAN = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE"
+# The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
+ASKPASS = "IFS= read -r P; export P SUDO_ASKPASS=/usr/bin/printenv; exec sudo -A -p P"
+
+Process: TypeAlias = "subprocess.Popen[bytes]"
+
+_without_sudo: set[str] = set()
+"""The hosts on which sudo needs a password."""
 
 
-def load(path: Path) -> Cluster:
-    """Return the cluster that an inventory describes, without connecting to its hosts."""
-    # pyinfra takes a second to load, which `--help` does not need.
-    from pyinfra.api import Config, State
-    from pyinfra.api.exceptions import PyinfraError
-    from pyinfra.context import ctx_config, ctx_inventory, ctx_state
+def enter(path: Path, task: str, confirms: bool) -> Cluster:
+    """Return the cluster of an inventory, if a task may begin."""
+    # This import replaces Python's threads, which only a run of pyinfra expects.
     from pyinfra_cli.inventory import make_inventory_from_files
 
-    from operations import run
-
-    user_files.check(path)
-    state, config = State(), Config()
+    os.environ["PYINFRA_PROGRESS"] = "off"
+    state, config, screen = State(), Config(), Screen(sys.stderr, confirms)
     state.cwd = str(path.parent)
     ctx_state.set(state)
     ctx_config.set(config)
-    hosts = make_inventory_from_files(str(path), cwd=state.cwd)
-    ctx_inventory.set(hosts)
-    state.init(hosts, config)
-    run.start({"inventory": str(path)}, None)
-    try:
-        return run.cluster()
-    except PyinfraError as error:
-        raise click.ClickException(str(error)) from None
+    connection.configure(config)
+    run.start({"inventory": str(path), "task": task})
+    ctx_inventory.set(make_inventory_from_files(str(path), cwd=state.cwd))
+    state.init(ctx_inventory.get(), config)
+    state.add_callback_handler(screen)
+    if run.task().runs_in != ANY:  # otherwise, the gate would have nothing to read
+        click.get_current_context().call_on_close(partial(disconnect_all, state))
+        try:
+            hosts.choose()
+            connect_all(state)
+            ctx_host.set(inventory.get_active_hosts()[0])
+            preflight.enter()
+        finally:
+            screen.close()
+    return run.cluster()
 
 
-def execute(name: str, command: str) -> NoReturn:
-    """Replace this program by a command on a host. It gets this terminal, if there is one."""
-    sys.stdout.flush()
-    arguments = _ssh(name, command, has_terminal=sys.stdin.isatty() and sys.stdout.isatty())
-    os.execvp(arguments[0], arguments)  # noqa: S606  # a list, without a shell
+def primary() -> Node:
+    """Return the primary that the gate has found."""
+    return member(getattr(leader(preflight.survey().members), "name", "the primary"))
 
 
-def as_postgres(*words: str) -> str:
-    """Return a command line that a program runs with as the user postgres.
-
-    On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
-    """
-    clean = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE"
-    return f"cd / && exec sudo -u postgres {clean} {shlex.join(words)}"
+def member(name: str) -> Node:
+    """Return a host that has passed the gate."""
+    if name not in preflight.survey().nodes:
+        raise ClusterError(f"could not connect to {name}", "Try ssh to it as the deploying user.")
+    return preflight.survey().nodes[name]
 
 
-def psql(cluster: Cluster, database: str, arguments: Sequence[str]) -> str:
-    """Return the command line of psql, for a session as the superuser on the host itself."""
-    port = str(cluster.postgresql.port)
-    return as_postgres("psql", "-h", SOCKET_DIR, "-p", port, "-d", database, *arguments)
-
-
-def members(cluster: Cluster) -> dict[str, dict[str, Any]]:
-    """Return the members by name, as Patroni on the first host that answers reports them."""
-    for host in cluster.postgres_members:
-        command = f"sudo {PATRONI_CURL} {cluster.rest_url(host)}/cluster"
-        answer = subprocess.run(
-            _ssh(host.name, command), stdin=subprocess.DEVNULL, capture_output=True, text=True
-        )
-        if answer.returncode == 0:
-            # The user's shell may print a banner first.
-            cluster_state = json.loads(answer.stdout.splitlines()[-1])
-            return {member["name"]: member for member in cluster_state["members"]}
-    raise ClusterError(
-        "Patroni answers on no database host", "Look at `pgha check`, and try ssh to a host."
-    )
-
-
-def database_host(cluster: Cluster) -> str:
-    """Return the name of a database host that accepts logins, whatever runs there."""
-    for host in cluster.postgres_members:
-        if subprocess.run(_ssh(host.name, "true"), capture_output=True).returncode == 0:
-            return host.name
-    raise ClusterError("could not log in to any database host", "Try it with ssh.")
-
-
-def primary(cluster: Cluster) -> str:
-    """Return the name of the primary, or of the leader at a site that follows."""
-    for name, member in members(cluster).items():
-        if member["role"] in LEADERS:
-            return name
-    raise ClusterError("there is no primary", "Look at `pgha check`.")
-
-
-def replica(cluster: Cluster) -> str:
-    """Return the name of a replica that streams."""
-    for name, member in members(cluster).items():
-        if member["role"] not in LEADERS and member["state"] == "streaming":
-            return name
-    raise ClusterError("no replica is streaming", "Look at `pgha check`.")
-
-
-def require_host(cluster: Cluster, name: str, group: str = "") -> str:
-    """Return a host's name; raises ClusterError if the group does not have it ("" is all hosts)."""
+def require_host(cluster: Cluster, name: str, group: str = "") -> Host:
+    """Return a host; raises ClusterError if the group does not have it ("" is all hosts)."""
     names = [host.name for host in cluster.group(group)]
     if name not in names:
         raise ClusterError(f"there is no host {name}", f"Hosts are {', '.join(names)}.")
-    return name
+    return cluster.host(name)
 
 
-def output(name: str, command: str) -> str:
-    """Return what a command prints on a host, after a banner of the user's shell, if any."""
-    done = subprocess.run(ssh(name, command), stdin=subprocess.DEVNULL, capture_output=True)
-    return done.stdout.decode(errors="replace")
+def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> str:
+    """Return the first host on which a command succeeds. It does not wait for the others.
+
+    + test: can contain {address}
+    """
+
+    def start_on(host: Host) -> Process:
+        script = test.format(address=host.address)
+        script += f" || exit 1; sudo -n true || exit {NEEDS_PASSWORD}"
+        words, null = _ssh(host.name, shlex.join(["sh", "-c", script])), subprocess.DEVNULL
+        return subprocess.Popen(words, stdin=null, stdout=null, stderr=null)
+
+    tries = {host.name: start_on(host) for host in candidates}
+    waits = {gevent.spawn(process.wait): name for name, process in tries.items()}
+    for done in gevent.iwait([*waits]):
+        if done.value in (0, NEEDS_PASSWORD):
+            _without_sudo.update([waits[done]] * bool(done.value))
+            for process in tries.values():
+                process.kill()
+            return waits[done]
+    down = [name for name, process in tries.items() if process.returncode == NO_LOGIN]
+    problems = [problem] * (len(down) < len(tries)) + [f"could not log in to {n}" for n in down]
+    raise ClusterError("; ".join(problems), "Look at `pgha check`, and try ssh to the host.")
 
 
-def platform(cluster: Cluster, name: str) -> Platform:
-    """Return the operating system of a host."""
-    pairs = re.findall(r'(\w+)="?([^"\n]*)', output(name, "cat /etc/os-release"))
-    try:
-        return platforms.of(dict(pairs), cluster.postgresql.version)
-    except platforms.UnsupportedPlatform:
-        raise ClusterError(f"could not read the system of {name}", "Try it with ssh.") from None
+def start(name: str, words: Sequence[str], user: str = "postgres", **streams: Any) -> Process:
+    """Start a program on a host, without a terminal. Its stdin is a pipe."""
+    command, password = _sudo(words, user), ""
+    if name in _without_sudo or os.environ.get(connection.SUDO_PASSWORD):
+        password = f"{connection.sudo_password(name)}\n"
+        command = shlex.join(["sh", "-c", _sudo(words, user, f"{{ {ASKPASS}") + "; }"])
+    process = subprocess.Popen(_ssh(name, command), stdin=subprocess.PIPE, **streams)
+    if process.stdin and password:
+        process.stdin.write(password.encode())
+        process.stdin.flush()
+    return process
 
 
-def ssh(name: str, command: str) -> list[str]:
-    """Return the program and arguments that run a command on a host, without a terminal."""
-    return _ssh(name, command)
+def execute(name: str, words: Sequence[str], user: str = "postgres") -> NoReturn:
+    """Run a program on a host with this program's input, and exit with its status."""
+    sys.stdout.flush()
+    has_terminal, has_passed = sys.stdin.isatty() and sys.stdout.isatty(), preflight.survey().nodes
+    if not has_passed and (has_terminal or name not in _without_sudo):  # sudo can ask by itself
+        arguments = _ssh(name, _sudo(words, user), has_terminal)
+        os.execvp(arguments[0], arguments)  # noqa: S606  # a list, without a shell
+    process: Any = start(name, words, user)  # this process may hold the lock
+    copy = subprocess.Popen(["true" if has_passed else "cat"], stdout=process.stdin)
+    process.stdin.close()
+    status = process.wait()
+    copy.kill()
+    sys.exit(status)
+
+
+def _sudo(words: Sequence[str], user: str, sudo: str = "exec sudo") -> str:
+    return f"cd / && {sudo} {f'-u {user} {CLEAN} ' * (user != 'root')}{shlex.join(words)}"
 
 
 def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
     """Return the command that logs in as pyinfra does, with the data of the inventory."""
-    from pyinfra import inventory
-
     host = inventory.get_host(name)
     kind = type(host.connector).__name__
     if kind == "LocalConnector":

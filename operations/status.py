@@ -12,16 +12,18 @@ from operations import operation, record, run
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
+from operations.util import connection
 from operations.util.reading import read
 from operations.util.screen import operation_name
 from pgha.cluster import Cluster, Node
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
-from pgha.safety import leader
+from pgha.procedures.states import Finding
 from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
 from pgha.sites import site_report
-from pgha.text import sentence, table
+from pgha.tasks import State
+from pgha.text import table
 from pgha.wal import format_size
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
@@ -33,10 +35,11 @@ def deploy(node: Node, after_deploy: bool = False) -> None:
 
 
 @operation("Print the cluster status")
-def print_status(node: Node, after_deploy: bool = False) -> None:
+def print_status(node: Node, after_deploy: bool = False, findings: Sequence[Finding] = ()) -> None:
     """Print the status at the end of this run; the first database host in it reads the status.
 
     + after_deploy: also print what this run has changed
+    + findings: what is unusual about the cluster
     """
     cluster, active = node.cluster, run.active_hosts()
     members = [member for member in cluster.postgres_members if member.name in active]
@@ -44,7 +47,9 @@ def print_status(node: Node, after_deploy: bool = False) -> None:
         unknown = ["", "This run includes no database host, so the cluster's status is unknown."]
         is_last = after_deploy and not run.options().leaving  # a removal continues after its deploy
         changes = ["", *changes_table(_changes()), *_next_step()] if is_last else []
-        run.report("\n".join([*(_lines(node) if members else unknown), *changes]))
+        unusual = _unusual(node, findings)
+        lines = _lines(node, unusual) if members else [*unknown, *unusual]
+        run.report("\n".join([*lines, *changes]))
     host.noop("the status follows at the end")
 
 
@@ -56,13 +61,26 @@ def print_note(text: str) -> None:
     host.noop("this only prints a text")
 
 
-def _lines(node: Node) -> list[str]:
+def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
+    """Return the hosts that are down, outages and unfinished work, each with what to do."""
+    down = [f"Warning: {name} is down: {reason}" for name, reason in connection.down().items()]
+    lines = ["", *down] if down else []
+    for finding in findings:
+        problem, hint = finding.problem, finding.hint
+        if finding.state is State.NO_PRIMARY and (reason := early_failover.obstacle(node)):
+            problem, hint = reason, early_failover.BLOCKED_HINT
+        lines += ["", f"Warning: {problem}", f"    HINT: {hint}"]
+    return lines
+
+
+def _lines(node: Node, unusual: Sequence[str]) -> list[str]:
     cluster = node.cluster
     return [
         "",
         f"Cluster {cluster.general.name}",
         "",
         *_members(node),
+        *unusual,
         *_sites(cluster),
         "",
         "Connect to",
@@ -135,7 +153,7 @@ def changes_table(changes: Mapping[str, Sequence[str]]) -> list[str]:
 def _members(node: Node) -> list[str]:
     """Return a table in the terms of `patronictl list`."""
     cluster = node.cluster
-    reported = read(PatroniStatus, fresh=True, urls=cluster.rest_urls) or []
+    reported = read(PatroniStatus, fresh=run.task().locks, urls=cluster.rest_urls) or []
     members = {member.name: member for member in reported}
     rows = [("Member", "Host", "Role", "State", "TL", "Lag")]
     for name in cluster.rest_urls:
@@ -149,8 +167,6 @@ def _members(node: Node) -> list[str]:
         state_ = member.state if member else "unknown"
         rows.append((name, cluster.host(name).address, role, state_, timeline, lag))
     lines = table(rows)
-    if cluster.has_gate and not leader(reported) and (reason := early_failover.obstacle(node)):
-        lines += ["", sentence(reason), f"  {early_failover.BLOCKED_HINT}"]
     if pending := [member.name for member in members.values() if member.pending_restart]:
         lines += ["", f"Pending: the next deploy restarts PostgreSQL on {', '.join(pending)}"]
     return lines
@@ -200,7 +216,8 @@ def last_backup(cluster: Cluster) -> str:
     """Return the newest backup in one line, or why it is unknown."""
     repository = cluster.repository.name
     if repository not in run.active_hosts():
-        return f"unknown, because this run does not include {repository}"
+        is_down = repository in connection.down()
+        return f"unknown, because {repository} is {'down' if is_down else 'not part of this run'}"
     info = read(PgbackrestInfo, on=repository, stanza=cluster.stanza)
     if info is None:
         return f"unknown, because pgBackRest on {repository} does not answer"

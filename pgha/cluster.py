@@ -15,8 +15,6 @@ from pgha.systems.platforms import Platform
 from pgha.systems.sizing import Hardware
 from pgha.tls import CA_FILE, SITES_FILE, ServiceIdentity
 
-REQUIRED_GROUPS = ("etcd", "postgres", "haproxy", "pgbackrest")
-GROUPS = (*REQUIRED_GROUPS, "monitoring")
 SSH_PORT = 22
 SOCKET_DIR = "/run/postgresql"
 ARCHIVE_GET = "/usr/local/bin/pgha-archive-get"

@@ -3,6 +3,9 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+REQUIRED_GROUPS = ("etcd", "postgres", "haproxy", "pgbackrest")
+GROUPS = (*REQUIRED_GROUPS, "monitoring")
+
 
 @dataclass(frozen=True)
 class Host:

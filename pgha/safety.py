@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from pgha.errors import ClusterError, NotReady
+from pgha.tasks import command
 
 # --- etcd -------------------------------------------------------------------------------------
 
@@ -133,6 +134,7 @@ class PatroniMember:
     replayed: int | None = None
     address: str = ""
     reasons: tuple[str, ...] = ()
+    is_paused: bool = False
 
     @property
     def is_leader(self) -> bool:
@@ -228,7 +230,7 @@ def plan_switchover(
     if candidate == old.name:
         raise ClusterError(
             f"{old.name} is already the primary",
-            "Leave out candidate= to promote the replica with the least lag.",
+            "Name no candidate to promote the replica with the least lag.",
         )
     new = switchover_candidate([m for m in members if candidate in (None, m.name)])
     if any(m.is_synchronous for m in members) and not new.is_synchronous:
@@ -241,6 +243,15 @@ def plan_switchover(
     return old, new
 
 
+def without_copy(members: Sequence[PatroniMember], stopping: str, durability: str) -> str:
+    """Return a warning if a single member is left while a healthy one stops, or else ""."""
+    healthy = [member.name for member in members if member.is_healthy]
+    if stopping not in healthy or len(healthy) > 2 or len(members) == 1:
+        return ""
+    effect = "wait" if durability == "strict" else "have no second copy"
+    return f"While {stopping} is down, commits {effect}: no other replica is streaming"
+
+
 def plan_failover(members: Sequence[PatroniMember], candidate: str | None) -> PatroniMember:
     """Return the member to promote by force; raises ClusterError if there is a primary.
 
@@ -249,7 +260,7 @@ def plan_failover(members: Sequence[PatroniMember], candidate: str | None) -> Pa
     if primary := next((member for member in members if member.is_leader), None):
         raise ClusterError(
             f"cannot fail over: {primary.name} is the primary",
-            "To move the primary without a loss, run day2/switchover.py.",
+            f"To move the primary without a loss, run {command('switchover')}.",
         )
     running = [member for member in members if member.replayed is not None]
     if not (chosen := [member for member in running if candidate in (None, member.name)]):

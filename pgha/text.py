@@ -20,6 +20,14 @@ def count(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'s' * (number != 1)}"
 
 
+def size(value: float) -> str:
+    """Return a number of bytes with a unit, as PostgreSQL counts them."""
+    for unit, power in (("TB", 40), ("GB", 30), ("MB", 20)):
+        if value >= 2**power:
+            return f"{value / 2**power:.1f} {unit}"
+    return f"{value / 1024:.0f} kB"
+
+
 def sentence(text: str) -> str:
     return f"{text[0].upper()}{text[1:]}."
 

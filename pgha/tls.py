@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives.asymmetric.types import CertificatePublicKey
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from pgha.errors import ClusterError
+from pgha.tasks import command
 
 DIRECTORY = "/etc/pgha"
 CA_FILE = f"{DIRECTORY}/ca.crt"
@@ -293,7 +294,9 @@ def end_of(certificate: str) -> datetime:
     try:
         return x509.load_pem_x509_certificate(certificate.encode()).not_valid_after_utc
     except ValueError:
-        raise ClusterError("there is no certificate", "Run deploy.py to create it.") from None
+        raise ClusterError(
+            "there is no certificate", f"Run {command('deploy')} to create it."
+        ) from None
 
 
 def utc_now() -> datetime:

@@ -14,6 +14,9 @@ from pgha_cli import PROJECT
 def main() -> None:
     """Run the command line with this project's own modules."""
     sys.path.insert(0, str(PROJECT))
+    from pgha import tasks
+
+    tasks.has_own_commands = True  # before other modules write their hints
     from pgha_cli.commands import pgha
 
     pgha(prog_name="pgha")

@@ -1,19 +1,30 @@
 """The command line: one command for each task, on the cluster of the current folder."""
 
-from collections.abc import Callable, Mapping
+import os
+from collections.abc import Callable, Iterable, Mapping
+from getpass import getpass
 from gettext import gettext
 from pathlib import Path
 from typing import Any, Literal, get_args, get_origin
 
 import click
+from pyinfra.api.exceptions import PyinfraError
 from typing_extensions import override
 
+from operations import sessions
+from operations.util.connection import SUDO_PASSWORD
+from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.errors import ClusterError
 from pgha.settings.options import Options
-from pgha_cli import folder
+from pgha.tasks import TASKS
+from pgha_cli import folder, scripts
 
 F = Callable[..., Any]
+EXCLUDE = click.option(
+    "--exclude", multiple=True, metavar="HOST", help="Without this host or group."
+)
+YES = click.option("-y", "--yes", is_flag=True, help="Do not ask.")
 VERBOSE = "Also print the equivalent command of pyinfra."
 
 
@@ -36,8 +47,8 @@ class Command(click.Command):
                 help=VERBOSE,
             ),
             click.Option(
-                ["--ask-sudo-password"], is_flag=True, expose_value=False, callback=_remember,
-                help="Ask for the password of sudo, the same on all hosts.",
+                ["--ask-sudo-password"], is_flag=True, expose_value=False, callback=_ask_password,
+                help="Ask for the password of sudo, also without a terminal.",
             ),
         ]  # fmt: skip
 
@@ -46,6 +57,11 @@ def _remember(context: click.Context, parameter: click.Parameter, value: Any) ->
     """Keep an option that every command has."""
     if value:
         context.meta[f"pgha.{parameter.name}"] = value
+
+
+def _ask_password(_: click.Context, __: click.Parameter, asks: bool) -> None:
+    if asks:
+        os.environ[SUDO_PASSWORD] = getpass("sudo password: ")
 
 
 class Commands(click.Group):
@@ -69,7 +85,7 @@ class Commands(click.Group):
     def invoke(self, ctx: click.Context) -> Any:
         try:
             return super().invoke(ctx)
-        except ClusterError as error:
+        except (ClusterError, PyinfraError) as error:
             raise click.ClickException(str(error)) from None
 
 
@@ -130,18 +146,23 @@ def inventory() -> Path:
     return folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
 
 
+def enter(task: str, confirms: bool = False) -> Cluster:
+    """Return this cluster, if a task without a script may begin."""
+    return sessions.enter(inventory(), task, confirms)
+
+
 def host(name: str) -> str:
     """Return the full name of a host of this cluster."""
     return folder.full_name(inventory(), name)
 
 
-def run(
-    script: str, data: Mapping[str, object] | None = None, *arguments: str, confirms: bool = False
-) -> None:
-    """Run a script for this cluster, and exit with its status."""
-    from pgha_cli import scripts  # pyinfra takes a second to load, which `--help` does not need
+def excluding(names: Iterable[str]) -> list[str]:
+    return [f"--exclude={host(name)}" for name in names]
 
-    given = click.get_current_context().meta
-    if "pgha.ask_sudo_password" in given:
-        arguments = (*arguments, "--same-sudo-password")
-    scripts.run(inventory(), script, data, arguments, confirms, "pgha.verbose" in given)
+
+def run(
+    task: str, data: Mapping[str, object] | None = None, *arguments: str, confirms: bool = False
+) -> None:
+    """Run the script of a task for this cluster, and exit with its status."""
+    verbose = "pgha.verbose" in click.get_current_context().meta
+    scripts.run(inventory(), TASKS[task].script, data, arguments, confirms, verbose)

@@ -18,7 +18,7 @@ from pyinfra.api.output import set_echo, set_formatter
 from pyinfra_cli.cli import cli as pyinfra_command
 from pyinfra_cli.exceptions import UnexpectedMixin
 
-from operations.util import screen
+from operations.util import connection, screen
 from operations.util.screen import Screen
 from pgha_cli import PROJECT
 
@@ -68,7 +68,7 @@ def run(
             status = int(end.code or 0)
     terminal.close()
     if status == 1:
-        click.secho("\n".join(_problems(error, terminal)), fg="red", err=True)
+        click.secho("\n".join(_problems(error)), fg="red", err=True)
         click.echo(f"The complete log: {log.name}", err=True)
     sys.exit(status)
 
@@ -81,13 +81,13 @@ def _set_up_pyinfra() -> None:
     os.environ["PYINFRA_PROGRESS"] = "off"
 
 
-def _problems(error: click.ClickException | None, terminal: Screen) -> list[str]:
+def _problems(error: click.ClickException | None) -> list[str]:
     """Return what went wrong: the hosts and their errors, or pyinfra's own message."""
     if isinstance(error, UnexpectedMixin):
         return [f"Error: {type(error.exception).__name__}: {error.exception}"]
-    found = [*terminal.unreachable, *screen.failures()]
-    found = found or [error.message if error else "a host was lost"]
-    return [f"Error: {screen.in_own_terms(text)}" for text in found]
+    found = screen.failures() or ([error.message] if error else [])
+    found = found or [f"{name}: {reason}" for name, reason in connection.down().items()]
+    return [f"Error: {text}" for text in found or ["a host was lost"]]
 
 
 def _open_log(inventory: Path, script: str) -> TextIO:

@@ -1,4 +1,4 @@
-"""Write docs/alerts.md and docs/checks.md from the alerts and checks: `make reference`."""
+"""Write the pages of the alerts, the checks and the tasks from their tables: `make reference`."""
 
 import inspect
 import re
@@ -7,7 +7,9 @@ from typing import Any
 
 from operations.checks import CHECKS, report
 from operations.monitoring import server
+from pgha.hosts import GROUPS as HOST_GROUPS
 from pgha.settings.reference import with_links
+from pgha.tasks import TASKS, State
 from tests.support.clusters import ROOT, cluster_with
 
 ALERTS_INTRODUCTION = """# Alerts
@@ -19,6 +21,28 @@ CHECKS_INTRODUCTION = """# Health checks
 
 `pgha check` runs these checks, and prints a hint for each one that does not pass. A check is
 `skipped` if it does not apply, and fails if the hosts that it needs are down.
+"""
+TASKS_PAGE = """# What can run when
+
+`pgha status` names what is unusual about a cluster, with the command that ends it. *No* means that a command is refused
+before it changes anything. A command can have further conditions, such as a healthy candidate.
+
+| Command | Needs these hosts | Restore | Major upgrade | Way back | Adoption | Removal | Import | Paused | No quorum | No primary |
+|---|---|---|---|---|---|---|---|---|---|---|
+{rows}
+*Restore* to *Import* are procedures that have begun and are not finished. *Way back* is the replica that keeps the old version
+after a [major upgrade](upgrades.md#3-keep-it-or-go-back). `plan` has the rules of `deploy`.
+
+**The way out is never blocked.** A command that continues an unfinished procedure needs no primary. One that takes it back also
+runs beside other unfinished ones.
+
+**If a host is down**, a command that does not need it names it, and continues. `status`, `check`, `drift`, `rotate certificates`
+and `destroy` then end with an exit status other than 0. `deploy` and `rotate passwords` continue only with `--exclude`.
+
+**What leaves a single copy of the data** says so first, and asks at a terminal: `restart`, `reinit` and `switchover`. Scripts get
+the warning, and continue. `reboot` refuses without a terminal if another member is down and the cluster needs this one.
+
+**If sudo needs a password**, every command asks for it once. Without a terminal, set the variable `PGHA_SUDO_PASSWORD`.
 """
 GROUPS = {"postgresql": "PostgreSQL", "etcd": "etcd"}
 UNITS = {"s": "second", "m": "minute", "h": "hour", "d": "day"}
@@ -59,7 +83,22 @@ def _check(name: str, evaluate: Callable[..., Any]) -> str:
     return f"\n## {name}\n\n{passes}\n\n**If not:** {with_links(action)}\n"
 
 
-PAGES = {ROOT / "docs" / "alerts.md": alerts_page, ROOT / "docs" / "checks.md": checks_page}
+def tasks_page() -> str:
+    """Return a row for the tasks that have the same rules."""
+    rows: dict[str, list[str]] = {}
+    for task in TASKS.values():
+        needs = "all" if {*task.needs} == {*HOST_GROUPS} else ", ".join(task.needs)
+        marks = ["no" if task.obstacles(state) else "" for state in State]
+        rows.setdefault(" | ".join([needs, *marks]), []).append(f"`{task.name}`")
+    lines = [f"| {', '.join(names)} | {cells} |\n" for cells, names in rows.items()]
+    return TASKS_PAGE.format(rows="".join(lines))
+
+
+PAGES = {
+    ROOT / "docs" / "alerts.md": alerts_page,
+    ROOT / "docs" / "checks.md": checks_page,
+    ROOT / "docs" / "what-can-run-when.md": tasks_page,
+}
 
 if __name__ == "__main__":
     for path, page in PAGES.items():

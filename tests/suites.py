@@ -71,7 +71,9 @@ def suites() -> list[Suite]:
     folder = ROOT / "tests" / "e2e"
     modules = sorted(folder.rglob("test_*.py"))
     names = (str(each.relative_to(folder).with_suffix("")).replace("test_", "") for each in modules)
+    matrix = ROOT / "tests" / "day2" / "test_matrix.py"
     return [
+        Suite("matrix", [matrix], "not e2e", {"PGHA_MATRIX": "whole", "PYTEST_ADDOPTS": "-n auto"}),
         *(Suite(n, [m], "e2e", OPTIONS.get(n, {})) for n, m in zip(names, modules, strict=True)),
         *(Suite(base, modules, marker, {"PGHA_BASE": base}) for base, marker in SYSTEMS.items()),
     ]

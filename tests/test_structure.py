@@ -2,7 +2,9 @@
 
 import ast
 import subprocess
+import tomllib
 from collections.abc import Iterator
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -12,7 +14,9 @@ from tests.support.clusters import ROOT
 # Each floor may import from itself and from the floors below it.
 FLOORS = ("pgha", "facts", "chaos", "operations", "scripts")
 # These know the components, which must not know them: their packages would import each other.
-ABOVE_COMPONENTS = ("operations.checks", "operations.preflight", "operations.procedures")
+ABOVE_COMPONENTS = (
+    "operations.checks", "operations.preflight", "operations.procedures", "operations.sessions",
+)  # fmt: skip
 MAX_LINES, MAX_FUNCTION_LINES = 500, 50
 
 FILES = [
@@ -67,3 +71,20 @@ def test_modules_and_functions_are_short(path: Path) -> None:
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.FunctionDef) and node.end_lineno:
             assert node.end_lineno - node.lineno < MAX_FUNCTION_LINES, node.name
+
+
+def test_the_wheel_has_every_folder_and_script() -> None:
+    build = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["hatch"]["build"]
+    included = build["targets"]["wheel"]["force-include"].keys()
+    needed = {path.parts[0] for path in FILES} | {"group_data", "templates", "pyproject.toml"}
+    assert included == needed - {"pgha_cli", "inventory.py"}
+
+
+def test_the_folders_of_pgha_do_not_import_each_other() -> None:
+    uses: dict[str, set[str]] = {}
+    for path in (path for path in FILES if path.parts[0] == "pgha"):
+        own = path.parts[1].removesuffix(".py")
+        others = {name.split(".")[1] for name in imports(path) if name.startswith("pgha.")}
+        uses.setdefault(own, set()).update(others - {own})
+    TopologicalSorter(uses).prepare()  # raises CycleError
+    assert len(uses) <= 22

@@ -24,6 +24,7 @@ from operations.checks import (
     site,
     slots,
     tls,
+    unfinished,
 )
 from operations.checks.report import print_report
 from operations.checks.result import NOTHING, Check, Findings
@@ -42,6 +43,7 @@ CHECKS = (
         unit="patroni", patience=patroni.patience,
     ),
     Check("gate", "postgres", "all", gate.collect, gate.evaluate, is_optional=True),
+    Check("unfinished", "", "all", unfinished.collect, unfinished.evaluate, is_optional=True),
     Check("site", "postgres", "first", site.collect, site.evaluate, is_optional=True),
     Check("parameters", "postgres", "all", postgresql.collect_parameters, postgresql.parameters),
     Check(

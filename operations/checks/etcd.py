@@ -9,6 +9,7 @@ from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.safety import EtcdMember
 from pgha.secrets import Secrets
+from pgha.tasks import command
 
 Facts = tuple[
     Sequence[EtcdMember] | None, Mapping[str, bool], Sequence[Mapping[str, Any]], list[str] | None
@@ -71,7 +72,7 @@ def evaluate(
     if "NOSPACE" in (alarms or ()):
         hint = 'See "etcd is full" in docs/etcd.md.'
     elif gone:
-        hint = f"Add it to the inventory again, or run `day2/remove.py --data leaving={gone[0]}`."
+        hint = f"Add it to the inventory again, or run `{command('remove', leaving=gone[0])}`."
     database = max((member["db_bytes"] for member in status), default=0)
     return result(
         f"{size} of {size} members healthy, leader {', '.join(leaders)}, quorum {quorum}, "

@@ -13,6 +13,7 @@ from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.hosts import FirewallRule, Host
 from pgha.secrets import Secrets
+from pgha.tasks import command
 
 Connections = Mapping[str, Mapping[str, bool]]
 """By source host: whether it could connect to each "address:port"."""
@@ -97,14 +98,14 @@ def evaluate(cluster: Cluster, connections: Connections) -> CheckResult:
     if untested and not problems:
         ports = ", ".join(dict.fromkeys(untested))
         evidence = f"no host can connect to {ports}: the port is closed or the service is down"
-        hint = "Start the service, then run verify.py again."
+        hint = f"Start the service, then run {command('check')} again."
         return CheckResult("warning", evidence, hint)
     ports = ", ".join(str(port) for port in sorted({rule.port for _, _, rule, _ in forbidden}))
     evidence = f"{len(forbidden)} forbidden connections to ports {ports} rejected, "
     evidence += f"{len(allowed)} allowed ones accepted"
     hint = (
         "A firewalld zone may open the port: see `firewall-cmd --list-all-zones` on the target."
-        " deploy.py restores the policy pgha, and starts firewalld."
+        f" {command('deploy')} restores the policy pgha, and starts firewalld."
     )
     return result(evidence, problems, hint)
 

@@ -18,6 +18,7 @@ from pgha.cluster import Cluster, Node
 from pgha.procedures.upgrade.minor import Update, own_packages
 from pgha.secrets import Secrets
 from pgha.systems.versions import Feature, Program
+from pgha.tasks import command
 from pgha.tls import CA_FILE
 
 WARNING, FAILURE = 15, 5  # percent; the alert DiskAlmostFull uses the same limit for a failure
@@ -80,7 +81,9 @@ def restarts(_: Cluster, services: Mapping[str, Mapping[str, str]]) -> CheckResu
     outdated += [f"{name} needs a reboot" for name, files in services.items() if "reboot" in files]
     if outdated:
         needs_reboot = any("reboot" in files for files in services.values())
-        hint = f"Run day2/upgrade.py{' --data reboot=yes' * needs_reboot}: one host at a time."
+        hint = (
+            f"Run {command('upgrade', reboot='yes' if needs_reboot else None)}: one host at a time."
+        )
         return CheckResult("warning", "; ".join(outdated), hint)
     return CheckResult("ok", f"no service on {len(services)} hosts uses replaced files")
 
@@ -144,9 +147,9 @@ def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
             hosts[f"{update.package} {update.new}"].append(name)
     if hosts:
         pending = "; ".join(f"{update} on {', '.join(names)}" for update, names in hosts.items())
-        return CheckResult("warning", f"security updates: {pending}", "Run day2/upgrade.py.")
+        return CheckResult("warning", f"security updates: {pending}", f"Run {command('upgrade')}.")
     if unread := [name for name, each in found.items() if each.security is None]:
-        hint = "Run day2/upgrade.py --dry, which downloads the package lists."
+        hint = f"Run {command('upgrade', preview='yes')}, which downloads the package lists."
         return CheckResult("warning", f"could not list the updates of {', '.join(unread)}", hint)
     notes = dict.fromkeys(_etcd_note(each.etcd) for each in found.values() if each.etcd)
     return CheckResult("ok", "; ".join(["no security update is pending", *filter(None, notes)]))

@@ -13,6 +13,7 @@ from pgha.cluster import Cluster, Node
 from pgha.procedures.upgrade.major import MajorPlan
 from pgha.safety import PatroniMember, leader
 from pgha.secrets import Secrets
+from pgha.tasks import command
 from pgha.wal import format_size
 
 PENDING = "has a pending restart"
@@ -61,7 +62,8 @@ def evaluate(cluster: Cluster, views: Views, upgrade: MajorPlan | None = None) -
     return CheckResult(
         "warning",
         f"{upgrade.keeper} is stopped, and keeps PostgreSQL {upgrade.old}; {outcome.evidence}",
-        f"When your applications work with PostgreSQL {upgrade.new}, run day2/upgrade_keep.py.",
+        f"When your applications work with PostgreSQL {upgrade.new}, run"
+        f" {command('upgrade --keep')}.",
     )
 
 
@@ -101,7 +103,7 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     if problems and all(problem.endswith(PENDING) for problem in problems):
         hint = (
             "Deploy: this restarts PostgreSQL, one member at a time. If ALTER SYSTEM has set the"
-            " parameter, reset it: day2/drift.py names it."
+            f" parameter, reset it: {command('drift')} names it."
         )
     return result(evidence, problems, hint)
 

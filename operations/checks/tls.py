@@ -13,9 +13,9 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets, ca_rotation
 from pgha.secrets.ca_rotation import Stage
+from pgha.tasks import command
 from pgha.tls import CA_FILE, CertificateAuthority, ServiceIdentity, days_left, mismatch, utc_now
 
-ROTATE = "`day2/rotate_certificates.py --data ca={}`"
 # In its last tls_certificate_days a CA signs shorter and shorter certificates. The same time again
 # is for giving the next CA to every client.
 LIFETIMES_BEFORE_ROTATION = 2
@@ -41,13 +41,15 @@ def ca(cluster: Cluster, current_ca: CertificateAuthority, now: datetime) -> Che
     evidence = f"expires in {days:.0f} days"
     if stage is Stage.PREPARED:
         evidence += "; the next CA is trusted but does not sign yet"
-        hint = f"When every client has the new CA file, run {ROTATE.format('replace')}."
+        hint = f"When every client has the new CA file, run `{command('rotate ca', ca='replace')}`."
         return CheckResult("warning", evidence, hint)
     if stage is Stage.REPLACED:
         evidence += "; the previous CA is still trusted"
-        return CheckResult("warning", evidence, f"Run {ROTATE.format('replace')} again.")
+        return CheckResult(
+            "warning", evidence, f"Run `{command('rotate ca', ca='replace')}` again."
+        )
     if days < LIFETIMES_BEFORE_ROTATION * cluster.tls.certificate_days:
-        hint = f"Start its rotation with {ROTATE.format('prepare')}."
+        hint = f"Start its rotation with `{command('rotate ca', ca='prepare')}`."
         return CheckResult("warning", evidence, hint)
     return CheckResult("ok", evidence)
 
@@ -111,7 +113,7 @@ def certificates(cluster: Cluster, hosts: Mapping[str, HostCertificates]) -> Che
         return CheckResult("skipped", "no service in this run has a certificate")
     name, days = min(every.items(), key=lambda item: item[1], default=("", inf))
     evidence = f"{len(every)} certificates, the first expires in {days:.0f} days ({name})"
-    hint = "deploy.py renews what is due; day2/rotate_certificates.py renews all."
+    hint = f"{command('deploy')} renews what is due; {command('rotate certificates')} renews all."
     if not problems and days < min(WARNING_DAYS, cluster.tls.certificate_days / 3):
         return CheckResult("warning", evidence, hint)
     return result(evidence, problems, hint)

@@ -27,6 +27,7 @@ from operations.util.wait import retry
 from pgha.cluster import ETCDCTL, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
+from pgha.tasks import option
 from pgha.tls import CA_FILE, ServiceIdentity
 
 # What Secrets.etcd_root_user and Secrets.etcd_patroni_user look like, for any password.
@@ -87,7 +88,8 @@ def refuse_missing_user(node: Node, secrets: Secrets) -> None:
         if users and secrets.etcd_patroni_user not in users:
             raise ClusterError(
                 "etcd does not have Patroni's new password yet",
-                "Include the phase etcd and an etcd host, or deploy without phases= and --limit.",
+                f"Include the phase etcd and an etcd host, or deploy without {option('phases')} and"
+                " --limit.",
             )
 
 

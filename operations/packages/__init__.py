@@ -13,9 +13,10 @@ from operations import Commands, operation, record
 from operations.packages import apt, diversions, dnf, footprint
 from operations.util.reading import read
 from pgha import metrics
-from pgha.cluster import GROUPS, Node
+from pgha.cluster import Node
 from pgha.deploy.record import Record
 from pgha.errors import ClusterError
+from pgha.hosts import GROUPS
 from pgha.systems.versions import Feature, Program, numbers, refuse_old
 
 # An upgrade of these restarts a service of the cluster, or makes two hosts incompatible.

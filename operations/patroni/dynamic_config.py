@@ -223,7 +223,8 @@ def applied_request(node: Node) -> Request:
 
 def read_members(cluster: Cluster) -> list[PatroniMember] | None:
     """Return the status of every member from its own REST API, or None if that fails."""
-    return read(PatroniStatus, fresh=bool(state.is_executing), urls=cluster.rest_urls)
+    urls = {name: url for name, url in cluster.rest_urls.items() if name not in run.absent}
+    return read(PatroniStatus, fresh=bool(state.is_executing), urls=urls)
 
 
 def wait_all_healthy(cluster: Cluster) -> None:

@@ -13,6 +13,7 @@ from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.settings.repositories import MAIN, Posix, Repository
+from pgha.tasks import option
 
 UNITS = "/etc/systemd/system"
 KEYS = "/etc/pgha/pgbackrest-keys"
@@ -53,8 +54,9 @@ def require_mounted(cluster: Cluster, current: ComponentState) -> None:
         if not is_there and not run.options().new_repository:
             raise ClusterError(
                 f"the repository {path} on {host.name} is missing",
-                "Mount its disk. If the disk is lost or the path has changed, add --data"
-                " new_repository=yes to create an empty repository and take a full backup.",
+                "Mount its disk. If the disk is lost or the path has changed, add"
+                f" {option('new_repository', 'yes')} to create an empty repository and take a full"
+                " backup.",
             )
 
 

@@ -23,6 +23,7 @@ from pgha.secrets import Secrets
 from pgha.settings.databases import Objects, absent, present
 from pgha.sql import SHARED, Statement
 from pgha.systems import extensions
+from pgha.tasks import option
 
 changed_slots = per_run(dict[str, bool])
 """The replication slots that this run has created (True) or dropped (False)."""
@@ -197,7 +198,7 @@ def _require_droppable(wanted: Objects, state: ServerState) -> None:
         if name not in confirmed:
             raise ClusterError(
                 f"the database {name} is set to absent, and would be dropped with all its data",
-                f"Add --data drop={name} to drop it.",
+                f"Add {option('drop', name)} to drop it.",
             )
     for role, names in databases.owned_objects(wanted, state).items():
         raise ClusterError(

@@ -19,6 +19,7 @@ from pgha.deploy.record import MOVE_HINT, Record
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.systems.sizing import Hardware, settled, smallest
+from pgha.tasks import RENEWAL
 from pgha.tls import DIRECTORY
 
 TRANSPORT_PHASES = ("firewall", "ssh_trust", "certificates", "pgbackrest")
@@ -38,7 +39,7 @@ def refuse(node: Node, secrets: Secrets, own: Record) -> None:
     if node.is_postgres or node.is_etcd:
         _refuse_new_name(node, own)
         _refuse_several_moves(node, own)
-    if run.first_of(node.cluster.hosts) and run.options().phases != "certificates":
+    if run.first_of(node.cluster.hosts) and run.task() is not RENEWAL:
         membership.refuse_missing(node)
     # A new host has no record, but has to fit the others.
     known = own if own.settings else record_of_another_host(node)

@@ -1,14 +1,12 @@
 """Ask for confirmation before an action that cannot be undone."""
 
 from collections.abc import Sequence
-from shlex import quote
-
-import click
 
 from operations import run
 from operations.util.errors import report_errors
-from operations.util.screen import ask, terminal
+from operations.util.screen import ask, tell
 from pgha.errors import ClusterError
+from pgha.tasks import option
 
 NAME = "Type the cluster's name to continue ({}):"
 
@@ -23,7 +21,7 @@ def require_confirmation(cluster_name: str, lines: Sequence[str], more: str = ""
     + more: what has to follow the name, such as " and its backups"
     """
     for line in lines:
-        click.echo(line, file=terminal())
+        tell(line)
     if run.is_preview():
         return
     answer, expected = run.options().confirm, cluster_name + more
@@ -33,5 +31,5 @@ def require_confirmation(cluster_name: str, lines: Sequence[str], more: str = ""
     if str(answer) != expected:
         raise ClusterError(
             f"cluster {cluster_name} was not confirmed, so nothing was changed",
-            f"Type {what} when asked, or add --data confirm={quote(expected)}. -y is not enough.",
+            f"Type {what} when asked, or add {option('confirm', expected)}. -y is not enough.",
         )

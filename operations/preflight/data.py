@@ -6,7 +6,6 @@ from facts.etcd import EtcdValue
 from facts.host import DataDirectory, DataDirectoryState
 from facts.pgbackrest import PgbackrestInfo
 from facts.together import Request
-from facts.upgrades import MajorProgress
 from operations import run
 from operations.patroni import parameters, tablespaces
 from operations.secrets import SECRETS_LOST, secrets_are_new
@@ -14,7 +13,7 @@ from operations.util.reading import read, read_if_up
 from pgha.cluster import ETCDCTL, Cluster, Node
 from pgha.deploy.record import VERSION_HINT, Record
 from pgha.errors import ClusterError
-from pgha.procedures.upgrade.major import refuse_deploy
+from pgha.tasks import option
 
 
 def request(node: Node) -> Request:
@@ -27,11 +26,6 @@ def refuse(node: Node, data: DataDirectoryState, applied: Record) -> None:
     """Raise ClusterError if the data of this host could be lost, or has no room."""
     name, cluster = node.name, node.cluster
     path = cluster.postgresql.data_dir
-    if data["restoring"]:
-        raise ClusterError(
-            f"a restore on {name} is unfinished, and Patroni must not start on its data",
-            "Finish it (day2/restore.py with the same target) or cancel it (day2/restore_undo.py).",
-        )
     if data["managed"]:
         _refuse_other_version(node, data)
         _refuse_missing_disk(node, data)
@@ -52,15 +46,6 @@ def refuse(node: Node, data: DataDirectoryState, applied: Record) -> None:
         is_first = run.first_of(cluster.postgres_members)
         if is_first and run.includes_phase("patroni"):
             _refuse_empty_cluster(node)
-
-
-def is_upgrading(node: Node, data: DataDirectoryState) -> bool:
-    """Return whether a major upgrade is open here; only certificates may be renewed meanwhile."""
-    path = node.cluster.postgresql.data_dir
-    progress = read(MajorProgress, data_dir=path) if data["upgrading"] else None
-    if progress and run.options().phases != "certificates":
-        refuse_deploy(node.name, progress)
-    return bool(progress and progress.is_open)
 
 
 def _refuse_other_version(node: Node, data: DataDirectoryState) -> None:
@@ -90,7 +75,7 @@ def _refuse_missing_disk(node: Node, data: DataDirectoryState) -> None:
         raise ClusterError(
             f"{node.cluster.postgresql.data_dir} on {node.name} is missing, but this member had"
             " its data there",
-            f"Mount its disk. If the data is lost, add --data new_data={node.name} to"
+            f"Mount its disk. If the data is lost, add {option('new_data', node.name)} to"
             " re-create it from a backup or from the primary.",
         )
 
@@ -130,7 +115,7 @@ def _refuse_empty_cluster(node: Node) -> None:
     except ConnectError:
         raise ClusterError(
             f"could not connect to {repository}, which may have backups of {cluster.stanza}",
-            "Start that host. If you know that it has none, add --data bootstrap=empty.",
+            f"Start that host. If you know that it has none, add {option('bootstrap', 'empty')}.",
         ) from None
     if not backups:
         return
@@ -138,14 +123,14 @@ def _refuse_empty_cluster(node: Node) -> None:
         raise ClusterError(
             f"no database host has data, and {repository} could not read its backups of"
             f" {cluster.stanza}: {backups['unreadable']}",
-            "Fix that first. If you know that there are none, add --data bootstrap=empty.",
+            f"Fix that first. If you know that there are none, add {option('bootstrap', 'empty')}.",
         )
     if backups["backups"]:
         newest = backups["backups"][-1]["label"]
         raise ClusterError(
             f"no database host has data, but {repository} has backups of {cluster.stanza} (the"
             f" newest is {newest})",
-            "To restore them, first create an empty cluster with --data bootstrap=empty,"
+            f"To restore them, first create an empty cluster with {option('bootstrap', 'empty')},"
             ' which keeps the backups. See "Everything but the repository is lost" in'
             " docs/restore.md. For a new cluster, choose another cluster_name.",
         )

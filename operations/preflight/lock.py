@@ -17,11 +17,10 @@ from pyinfra.api.exceptions import ConnectError
 from facts.lock import FILE, LockHolder
 from operations import run
 from operations.util import connection
-from operations.util.errors import report_errors
 from operations.util.reading import read
-from operations.util.run_state import once
 from pgha.errors import ClusterError
 from pgha.hosts import Host
+from pgha.tasks import command
 
 # Describes the run that holds the lock. Runs that it starts, such as the switchover of a drill,
 # inherit the variable and so the lock.
@@ -34,9 +33,7 @@ _locked: set[str] = set()
 """The hosts on which this run holds the lock."""
 
 
-@once
-@report_errors()
-def take(leaving: Sequence[Host] = ()) -> None:
+def take(leaving: Sequence[Host]) -> None:
     """Take the lock for this run, or refuse to go on if another run holds it.
 
     + leaving: further hosts to lock. For a run with the old inventory, they may be the majority.
@@ -85,7 +82,7 @@ def _take_again() -> None:
 
 def _describe() -> str:
     """Return what this run does, and who started it, where and when. No other run has the same."""
-    script = " ".join(run.command_line.get("operations", ()))
+    script = command(run.task().name)
     user, machine, now = getpass.getuser(), socket.gethostname(), datetime.now(UTC)
     return (
         f"{script}, started by {user} on {machine} at {now:%Y-%m-%d %H:%M} UTC"

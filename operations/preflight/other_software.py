@@ -10,7 +10,6 @@ from operations.pgbouncer import CONFIG as PGBOUNCER_CONFIG
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT, PURPOSES
-from pgha.procedures.adopt import NOT_ADOPTED
 
 # The units that listen on the ports of Cluster.firewall_rules, by purpose.
 UNITS = {
@@ -31,16 +30,11 @@ ELSEWHERE = "Nothing was changed. Use another host"
 
 def request(node: Node) -> Request:
     """Return the fact to read for `refuse`."""
-    return ForeignSoftware, {"ports": [*_ports(node)], "files": [*_config_files(node), NOT_ADOPTED]}
+    return ForeignSoftware, {"ports": [*_ports(node)], "files": _config_files(node)}
 
 
 def refuse(node: Node, foreign: Foreign) -> None:
     """Raise ClusterError if a deploy would get in the way of other software on this host."""
-    if NOT_ADOPTED in foreign["files"]:
-        raise ClusterError(
-            f"the adoption of {node.name} is unfinished, or was undone",
-            "Run day2/adopt.py first. A deploy could start a second primary.",
-        )
     units = UNITS | {
         purpose: f"{node.platform.exporter(name)}.service" for name, purpose in PURPOSES.items()
     }

@@ -1,6 +1,9 @@
 """What the operations of a deploy read of a host, whatever its state."""
 
+from pyinfra import state
+
 from facts.etcd import EtcdAuthEnabled, EtcdMembers, EtcdUserNames, EtcdVotes
+from facts.files import KnownFilesAndUnits
 from facts.membership import ConfiguredHosts
 from facts.network import InterfaceOf
 from facts.packages import DivertedFiles
@@ -12,15 +15,19 @@ from facts.together import Request
 from operations import packages, run
 from operations.patroni import dynamic_config, limits
 from operations.postgresql import SYSTEM_ROLES
+from operations.preflight import data, environment, other_software
 from pgha.cluster import Node
 
 
 def of_a_deploy(node: Node) -> list[Request]:
-    """Return what preflight reads in advance, in its own command (operations/util/reading.py)."""
+    """Return what preflight reads in advance, in the command of the gate."""
     cluster, address = node.cluster, node.host.address
     identities = cluster.identities(node.host)
     directories = [identity.directory for identity in identities]
     requests: list[Request] = [
+        environment.request(node),
+        other_software.request(node),
+        known_files(),
         packages.request(node),
         (ServiceCertificates, {"directories": directories}),
     ]
@@ -42,6 +49,10 @@ def of_a_deploy(node: Node) -> list[Request]:
     return requests
 
 
+def known_files() -> Request:
+    return KnownFilesAndUnits, {"show": bool(state.config.DIFF)}
+
+
 def _of_etcd(node: Node) -> list[Request]:
     endpoints = {"endpoints": node.cluster.etcd_endpoints}
     requests: list[Request] = [(EtcdVotes, endpoints)]
@@ -59,6 +70,7 @@ def _of_postgresql(node: Node) -> list[Request]:
     server = node.server
     rest_api = {"url": cluster.rest_url(node.host)}
     requests: list[Request] = [
+        data.request(node),
         (PoolerAccess, server),
         (MonitoringRole, server),
         (StoredVerifiers, {**server, "roles": SYSTEM_ROLES}),

@@ -1,5 +1,7 @@
 """Refuse what would separate two sites, or needs the one that accepts writes."""
 
+from collections.abc import Iterable
+
 from facts.network import ConnectionErrors
 from facts.patroni import PatroniConfig
 from facts.sites import BothSites
@@ -12,11 +14,7 @@ from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets, select_passwords
 from pgha.sites import site_report
-
-# What these scripts change is replicated, so only the site that accepts writes can run them.
-NEED_WRITES = ("restore.py", "restore_undo.py", "drill.py")
-# These replace the database. The other site could not follow.
-NEED_ONE_SITE = ("adopt.py", "clone.py", "upgrade_major.py")
+from pgha.tasks import command
 
 
 def refuse_deploy(node: Node, secrets: Secrets, has_data: bool) -> None:
@@ -54,7 +52,7 @@ def refuse_deploy(node: Node, secrets: Secrets, has_data: bool) -> None:
 
 
 def _own(node: Node) -> Site:
-    config = read(PatroniConfig, url=node.cluster.rest_url(node.host))
+    config = read(PatroniConfig, node.name, url=node.cluster.rest_url(node.host))
     return Site(config or {})
 
 
@@ -101,18 +99,18 @@ def _refuse_rotation(node: Node, own: Site, secrets: Secrets) -> None:
         )
 
 
-def refuse_script(node: Node) -> None:
-    """Raise ClusterError if this run's script cannot work at this site."""
-    scripts = {script.removeprefix("day2/") for script in run.scripts()}
-    folder = node.cluster.general.other_folder
-    if folder and scripts.intersection(NEED_ONE_SITE):
+def refuse_task(nodes: Iterable[Node]) -> None:
+    """Raise ClusterError if this run's task cannot work at this site."""
+    general, site = run.cluster().general, run.task().site
+    folder = general.other_folder
+    if folder and site == "single":
         raise ClusterError(
             f"the other site ({folder}) could not follow the new database",
             'Remove the second site first, and add it again afterwards. See "Remove a site" in'
             " docs/sites.md.",
         )
-    if folder and scripts.intersection(NEED_WRITES) and node.is_postgres and _own(node).follows:
+    if folder and site == "writing" and any(n.is_postgres and _own(n).follows for n in nodes):
         raise ClusterError(
-            f"{node.cluster.general.name} follows the other site, and accepts no writes",
-            f"Run this in {folder}. If that site is lost, run `pgha site promote` first.",
+            f"{general.name} follows the other site, and accepts no writes",
+            f"Run this in {folder}. If that site is lost, run `{command('site promote')}` first.",
         )

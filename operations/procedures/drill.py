@@ -1,5 +1,6 @@
 """A drill: inject faults into the inventory's cluster under load, and report their effect."""
 
+import os
 import subprocess
 import sys
 import tempfile
@@ -19,9 +20,11 @@ from chaos.target import PowerAction, Target, TargetError
 from operations import operation, run
 from operations.util.errors import report_errors
 from operations.util.screen import say
+from pgha import PROJECT
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
+from pgha.tasks import command
 
 try:
     from chaos import report, trial
@@ -36,7 +39,7 @@ except ModuleNotFoundError as error:
 DRILL_FAULTS = [name for name, fault in FAULTS.items() if fault.drill]
 COMMAND_SECONDS = 120
 NOTHING_LOST = "No acknowledged write was lost. Hosts that are overloaded react more slowly."
-LOOK_HINT = "Run day2/status.py, and look at `journalctl` on the hosts."
+LOOK_HINT = f"Run {command('status')}, and look at `journalctl` on the hosts."
 
 
 class PyinfraControl:
@@ -57,12 +60,15 @@ class PyinfraControl:
     def power(self, host: str, action: PowerAction) -> None:
         raise TargetError(f"cannot {action} {host}: drills do not switch off hosts")
 
-    def pyinfra(self, *arguments: str) -> None:
-        command = [sys.executable, "-m", "pyinfra", run.command_line["inventory"], *arguments]
-        for option in run.command_line.get("data") or ():
-            if not option.startswith("fault="):
-                command += ["--data", option]
-        process = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    def pyinfra(self, script: str, *arguments: str) -> None:
+        words = [run.command_line["inventory"], str(PROJECT / script), *arguments]
+        given = run.command_line.get("data") or ()
+        words += [f"--data={each}" for each in given if not each.startswith(("fault=", "confirm="))]
+        process = subprocess.run(
+            [sys.executable, "-m", "pyinfra", *words, f"--config={PROJECT / 'config.py'}"],
+            env=os.environ | {"PYTHONPATH": str(PROJECT)},
+            stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        )  # fmt: skip
         if process.returncode != 0:
             raise TargetError(" / ".join(process.stderr.strip().splitlines()[-3:]))
 
@@ -74,7 +80,10 @@ def selected_faults(name: str | None) -> list[Fault]:
         return [FAULTS[fault] for fault in DRILL_FAULTS]
     if name not in DRILL_FAULTS:
         problem = "no fault was given" if name is None else f"{name} is not a fault for drills"
-        raise ClusterError(problem, f"Add --data fault=all, or one of {', '.join(DRILL_FAULTS)}.")
+        raise ClusterError(
+            problem,
+            f"Run {command('drill', fault='all')}, or name one of {', '.join(DRILL_FAULTS)}.",
+        )
     return [FAULTS[str(name)]]
 
 

@@ -63,4 +63,3 @@ def promote(node: Node, candidate: str | None) -> Commands:
         "a primary", lambda: leader(read_members(node.cluster) or []) is not None,
         ACCEPTED_SECONDS, LOOK_HINT, look=lambda: look_at_members(node.cluster),
     )  # fmt: skip
-    run.exit_with(0)  # pyinfra would report the lost host as a failure

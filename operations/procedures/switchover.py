@@ -1,4 +1,4 @@
-"""A planned switchover: it starts only if every member is healthy, and ends when they are again.
+"""A planned switchover: all running members are healthy before it starts, and before it ends.
 
 PgBouncer pauses the sessions of the pooled port meanwhile, so that their clients see no error. They
 cannot stay paused if this run is interrupted: on each HAProxy host, the pause is a service of its
@@ -17,19 +17,20 @@ from pyinfra.api import StringCommand
 from facts.files import FilesAndUnits
 from facts.patroni import PatroniConfig
 from facts.postgresql import MissingLibraries
-from operations import Commands, haproxy, operation, postgresql, run
+from operations import Commands, haproxy, operation, postgresql, preflight, run
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
 from operations.patroni.members import LOOK_HINT
 from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT
+from operations.util.errors import report_errors
 from operations.util.reading import read
-from operations.util.run_state import per_run
-from operations.util.screen import say
+from operations.util.run_state import once, per_run
+from operations.util.screen import say, warn
 from operations.util.wait import wait_until
 from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError, NotReady
-from pgha.safety import PatroniMember, leader, plan_switchover, switchover_candidate
+from pgha.safety import PatroniMember, leader, plan_switchover, switchover_candidate, without_copy
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, ServiceIdentity
 
@@ -65,10 +66,21 @@ class Request:
 _request = per_run(Request)
 
 
+@once
+@report_errors()
+def announce(node: Node) -> None:
+    """Continue without the members that are down, but say so if that leaves a single one."""
+    members = preflight.survey().members
+    run.absent.update(member.name for member in members if member.state == "unreachable")
+    old = next((member.name for member in members if member.is_leader), "")
+    if warning := without_copy(members, old, node.cluster.general.durability):
+        warn(f"The old primary restarts as a replica. {warning}")
+
+
 def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
     """Move the primary; without a candidate, to the replica with the least lag."""
     run.barrier("prepare")
-    if node.is_postgres:
+    if run.is_member(node):
         prepare(node=node, candidate=candidate)
     run.barrier("pause the pools")
     if node.is_haproxy:

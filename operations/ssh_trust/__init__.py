@@ -30,6 +30,7 @@ from pgha.cluster import SSH_PORT, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.systems.platforms import Platform
+from pgha.tasks import option
 from pgha.tls import CA_FILE
 
 SSH_FILTER = "/usr/local/sbin/pgha-ssh-filter"
@@ -221,8 +222,9 @@ def _require_pinned_key(peer: Host, pinned: list[str], present: list[str]) -> No
         f"{peer.name} ({peer.address}) presents another SSH host key than the one pinned on"
         f" {host.name}",
         f"Its key is now {_fingerprint(next(iter(new.values())))}. If the host was"
-        " reinstalled and its own console shows the same fingerprint, add --data"
-        f' replaced_hosts={peer.name}. See "A host presents another SSH host key" in'
+        " reinstalled and its own console shows the same fingerprint, add"
+        f" {option('replaced_hosts', peer.name)}."
+        ' See "A host presents another SSH host key" in'
         " docs/troubleshooting.md.",
     )
 

@@ -2,7 +2,7 @@
 
 from pyinfra import host
 
-from facts.patroni import PatroniCluster
+from facts.patroni import PatroniStatus
 from operations import haproxy, run
 from operations.patroni import members
 from operations.tls import certificates
@@ -23,13 +23,14 @@ def deploy(node: Node, secrets: Secrets) -> None:
     if not (options.ca or options.renew):
         _update(node, secrets)
         return
-    for member in host.loop(_hosts_in_turn(node.cluster)):
+    hosts, healthy = _hosts_in_turn(node.cluster)
+    for member in host.loop(hosts):
         run.barrier(f"certificates: {member.name}")
         if member.name == node.name:
             _update(node, secrets, renew=options.renew is not None)
-            if node.is_postgres:
+            if node.name in healthy:
                 members.wait_healthy(node=node)
-        if member.is_postgres:
+        if member.name in healthy:
             run.barrier(f"certificates: {member.name}, checked by HAProxy")
             if node.is_haproxy:
                 haproxy.wait_checks(node=node, member=member)
@@ -44,13 +45,14 @@ def _update(node: Node, secrets: Secrets, renew: bool = False) -> None:
 
 
 @once
-def _hosts_in_turn(cluster: Cluster) -> list[Host]:
-    """Return the hosts of this run, the primary last."""
-    active = run.active_hosts()
-    hosts = [member for member in cluster.hosts if member.name in active]
-    leaders: list[str] = []
-    for member in hosts:
-        if member.is_postgres and not leaders:
-            reported = read(PatroniCluster, on=member.name, url=cluster.rest_url(member)) or []
-            leaders = [each.name for each in reported if each.is_leader]
-    return sorted(hosts, key=lambda member: member.name in leaders)
+def _hosts_in_turn(cluster: Cluster) -> tuple[list[Host], list[str]]:
+    """Return the hosts of this run, the primary last, and the members that are healthy now.
+
+    Any other member must not keep the hosts after it from getting their certificates.
+    """
+    hosts = [member for member in cluster.hosts if member.name in run.active_hosts()]
+    first = next((member.name for member in hosts if member.is_postgres), None)
+    reported = (read(PatroniStatus, first, urls=cluster.rest_urls) if first else None) or []
+    leaders = [each.name for each in reported if each.is_leader]
+    healthy = [each.name for each in reported if each.is_healthy]
+    return sorted(hosts, key=lambda member: member.name in leaders), healthy

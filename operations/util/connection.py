@@ -1,21 +1,79 @@
-"""Keep the connection to this host, and replace it if it is lost during a wait.
+"""Connections to the hosts: their settings, those that failed, and those lost during a wait.
 
 Firewalls and NAT forget idle connections, and a command on such a connection never returns.
 """
 
+import os
 from collections.abc import Callable
+from getpass import getpass
+from pathlib import Path
 from typing import Any, TypeVar
 
 from gevent import Timeout
-from pyinfra import host
+from pyinfra import host, state
+from pyinfra.api import Host
+
+import facts
+from operations.util import patches, screen
+from operations.util.run_state import per_run
+from pgha import tasks
+from pgha.errors import ClusterError
 
 T = TypeVar("T")
 # The slowest reads, such as a list of backups in an object store, take a few seconds.
 ANSWER_SECONDS = 60
 KEEPALIVE_SECONDS = 30
-
+# Runs that this one starts inherit it, so the user types it once.
+SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
 
 _after_reconnect: list[Callable[[], None]] = []
+down = per_run(dict[str, str])
+"""By name, why a host did not answer. This run does not wait for it again."""
+
+
+def configure(config: Any) -> None:
+    # Some of what we use is not pyinfra's public API, so test a newer release before allowing it.
+    config.REQUIRE_PYINFRA_VERSION = ">=3.10,<3.11"
+    config.SUDO, config.SHELL = True, facts.SHELL
+    # Stop at the first failure: continuing with the other members could lose the quorum.
+    config.FAIL_PERCENT = 0
+    patches.hide_tracebacks()
+    known_hosts = Path.home() / ".ssh" / "known_hosts"
+    if not known_hosts.exists():  # pyinfra cannot connect without it
+        known_hosts.parent.mkdir(mode=0o700, exist_ok=True)
+        known_hosts.touch(mode=0o600)
+
+
+def give_up(other: Host, reason: str) -> None:
+    down()[other.name] = reason
+    facts.DOWN.add(other.name)
+    patches.never_connect(other, reason)
+
+
+def sudo_password(name: str) -> str:
+    """Return the password that sudo on a host needs. A user at a terminal is asked for it once."""
+    password = state.config.SUDO_PASSWORD or os.environ.get(SUDO_PASSWORD)
+    if not password and (os.isatty(0) or os.isatty(2)):
+        screen.clear()
+        password = getpass("sudo password: ")
+    if not password:
+        option = "" if tasks.has_own_commands else " add --same-sudo-password,"
+        raise ClusterError(
+            f"{name}: no sudo without a password",
+            f"Run this at a terminal,{option} or set {SUDO_PASSWORD}. Or allow it (NOPASSWD).",
+        )
+    os.environ[SUDO_PASSWORD] = password
+    return password
+
+
+def unlock_sudo() -> None:
+    """Use the password for sudo on all hosts; raises ClusterError if this one refuses it."""
+    patches.use_sudo_password(sudo_password(host.name))
+    if not host.run_shell_command("true", _sudo=True)[0]:
+        raise ClusterError(
+            f"sudo on {host.name} did not accept the password",
+            "Log in there with ssh, and try `sudo true`. All hosts need the same password.",
+        )
 
 
 def on_reconnect(action: Callable[[], None]) -> None:

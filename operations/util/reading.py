@@ -17,6 +17,7 @@ from pyinfra.api import FactBase
 from pyinfra.api.exceptions import ConnectError
 
 from facts.together import Request, Together
+from operations.util import connection
 from operations.util.run_state import per_run
 
 T = TypeVar("T")
@@ -56,7 +57,13 @@ def read(
     if on is None:
         return _read(host, fact, fresh, arguments)
     with _locks[on]:
-        return _read(inventory.get_host(on), fact, fresh, {"_sudo": True, **arguments})
+        other = inventory.get_host(on)
+        try:
+            return _read(other, fact, fresh, {"_sudo": True, **arguments})
+        except ConnectError as error:
+            if other not in state.activated_hosts:  # a host of this run may be rebooting
+                connection.give_up(other, str(error))
+            raise
 
 
 def read_if_up(fact: type[FactBase[T]], on: str, fresh: bool = False, **arguments: Any) -> T | None:

@@ -1,58 +1,65 @@
-"""What a person sees of a run that the command `pgha` has started: a line for each phase.
+"""The terminal of the command `pgha`: a line for each phase or step, questions, and warnings.
 
 pyinfra's complete log goes to a file then. In a run that pyinfra itself has started there is no
 Screen, and pyinfra prints the log.
 """
 
-import re
 import shutil
 import sys
 import time
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
 from typing import Any, TextIO
 
 import click
 import gevent
 from pyinfra import host, state
-from pyinfra.api.state import BaseStateCallback, StateStage
+from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
 from pgha.errors import ClusterError
-from pgha.settings.options import Options
-from pgha.text import duration
+from pgha.text import bullets, count, duration
 
-REDRAW_SECONDS = 0.5
+REDRAW_SECONDS, ERASE = 0.5, "\r\033[K"
 HEADING = "== "  # what the names of phases start with
 LAST_LINES = 5  # of what a failed command has printed
-# The commands of pyinfra in messages, and those of `pgha` that do the same.
-COMMANDS = {
-    r"pyinfra inventory\.py (\S+) -y": r"\1",
-    r"day2/rotate_certificates\.py --data ca=": "pgha rotate ca ",
-    r"verify\.py": "pgha check",
-    r"day2/rotate_certificates\.py": "pgha rotate certificates",
-    r"day2/status\.py": "pgha status",
-    r"day2/drift\.py": "pgha drift",
-    r"day2/failover\.py": "pgha failover",
-    r"day2/destroy\.py": "pgha destroy",
-    r"day2/remove\.py --data leaving=": "pgha remove ",
-    r"day2/remove\.py": "pgha remove",
-    r"--data leaving_group=": "--from ",
-    r"day2/switchover\.py": "pgha switchover",
-    r"day2/upgrade\.py --dry": "pgha upgrade --preview",
-    r"day2/upgrade(?:_major)?\.py": "pgha upgrade",
-    r"day2/upgrade_trial\.py": "pgha upgrade --test",
-    r"day2/upgrade_(keep|undo)\.py": r"pgha upgrade --\1",
-    r"day2/adopt_undo\.py": "pgha adopt --undo",
-    r"day2/adopt\.py": "pgha adopt",
-    r"day2/restore_undo\.py(?: --data target=)?": "pgha restore --undo ",
-    r"day2/restore\.py --data target='([^']*)'": r'pgha restore "\1"',
-    r"day2/restore\.py": "pgha restore",
-    r"--data (?:fault|role|secret|candidate|target)=": "",
-    r"--data (\w+)=yes\b": r"--\1",
-    r"--data (\w+)=": r"--\1 ",
-    r"\bdeploy\.py": "pgha deploy",
-    r"\b(candidate|tables)=(?!\S*\w)": r"the \1",
-    rf"\b({'|'.join(Options.model_fields)})=(?!\S*\w)": r"--\1",
-}
+LOG_SECONDS = 15  # between the lines of a long step, without a terminal
+
+
+@dataclass
+class Line:
+    """A phase or step that is running; `detail` says how far it is."""
+
+    title: str
+    terminal: TextIO
+    detail: str = ""
+    began: float = field(default_factory=time.monotonic)
+
+    def __str__(self) -> str:
+        seconds = duration(time.monotonic() - self.began)
+        return f"  {self.title:<24} {seconds:>6}  {self.detail}".rstrip()
+
+    def keep_drawing(self) -> None:
+        while self.terminal.isatty():
+            width = shutil.get_terminal_size().columns - 1
+            click.echo(f"{ERASE}{str(self)[:width]}", self.terminal, nl=False)
+            gevent.sleep(REDRAW_SECONDS)
+        while True:
+            gevent.sleep(LOG_SECONDS)
+            click.echo(f"{self} …", self.terminal)
+
+
+@contextmanager
+def step(title: str) -> Iterator[Line]:
+    """Show a step with its time while it runs, and leave its line when it has ended."""
+    line = Line(title, terminal())
+    timer = gevent.spawn(line.keep_drawing)
+    try:
+        yield line
+    finally:
+        timer.kill()
+        click.echo(ERASE * line.terminal.isatty() + str(line), line.terminal)
 
 
 class Screen(BaseStateCallback):
@@ -63,65 +70,46 @@ class Screen(BaseStateCallback):
 
     def __init__(self, terminal: TextIO, confirms: bool = False) -> None:
         self.terminal, self.confirms = terminal, confirms
-        self.unreachable: list[str] = []
-        self._phase, self._detail, self._began = "read the hosts", "", time.monotonic()
+        self._line = Line("read the hosts", terminal)
         self._has_phases = False
         self._operations: list[str] = []  # of the current phase
         self._timer: Any = None
-
-    def watch(self, state: Any) -> None:
-        """Receive the events of a run, as soon as pyinfra's state has a list of receivers."""
-        complete = state.init
-
-        def init(*arguments: Any, **options: Any) -> None:
-            complete(*arguments, **options)
-            state.add_callback_handler(self)
-
-        state.init = init
 
     # pyinfra calls these on the object, although its own are static methods.
 
     @override
     def host_before_connect(self, state: Any, host: Any) -> None:  # type: ignore[override]
         if self._timer is None and self.terminal.isatty():
-            self._timer = gevent.spawn(self._keep_drawing)
-
-    @override
-    def host_connect_error(  # type: ignore[override]
-        self, state: Any, host: Any, error: Any
-    ) -> None:
-        if state.current_stage == StateStage.Connect:
-            self.unreachable.append(f"{host.name}: {error}")
+            self._timer = gevent.spawn(self._line.keep_drawing)
 
     @override
     def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
-        name, self._detail = operation_name(op_hash), ""
+        name, self._line.detail = operation_name(op_hash), ""
         if name.startswith(HEADING):
             self._has_phases = True
         elif self._has_phases:
-            self._detail = name
-        if not self._detail:  # without phases, each operation is one
+            self._line.detail = name
+        if not self._line.detail:  # without phases, each operation is one
             self._end_phase()
-            self._phase = name.strip("= ")
+            self._line.title = name.strip("= ")
         self._operations.append(op_hash)
 
     def say(self, text: str) -> None:
         """Print a line above the current phase."""
         self.clear()
-        click.echo(f"  {in_own_terms(text)}", file=self.terminal)
+        click.echo(f"  {text}", file=self.terminal)
 
     def wait_for(self, text: str) -> None:
         """Show what the current operation waits for; without a terminal, print it."""
         if self.terminal.isatty():
-            self._detail = text
+            self._line.detail = text
         else:
             self.say(text)
 
     def clear(self) -> None:
         """Remove the line of the current phase, so that something else can be printed."""
         if self._timer is not None:
-            self.terminal.write("\r\033[K")
-            self.terminal.flush()
+            click.echo(ERASE, self.terminal, nl=False)
 
     def close(self) -> None:
         """End the last phase."""
@@ -137,20 +125,9 @@ class Screen(BaseStateCallback):
         self.clear()
         changes = sum(_changes(each) for each in self._operations)
         if self._has_phases or changes:
-            self._detail = f"{changes} change{'s' * (changes != 1)}" if changes else ""
-            click.echo(self._line(), file=self.terminal)
-        self._operations, self._began = [], time.monotonic()
-
-    def _line(self) -> str:
-        seconds = duration(time.monotonic() - self._began)
-        return f"  {self._phase:<24}{seconds:>7}  {self._detail}".rstrip()
-
-    def _keep_drawing(self) -> None:
-        while True:
-            width = shutil.get_terminal_size().columns - 1
-            self.terminal.write(f"\r\033[K{self._line()[:width]}")
-            self.terminal.flush()
-            gevent.sleep(REDRAW_SECONDS)
+            self._line.detail = count(changes, "change") if changes else ""
+            click.echo(self._line, file=self.terminal)
+        self._operations, self._line.began = [], time.monotonic()
 
 
 def current() -> Screen | None:
@@ -159,12 +136,9 @@ def current() -> Screen | None:
     return next((each for each in handlers if isinstance(each, Screen)), None)
 
 
-def in_own_terms(text: str) -> str:
-    """Return a message with the commands of `pgha` instead of those of pyinfra."""
-    for pattern, command in COMMANDS.items():
-        text = re.sub(pattern, command, text)
-    text = re.sub(r"--[a-z]+(?:_[a-z]+)+", lambda option: option[0].replace("_", "-"), text)
-    return re.sub(r"(--undo) (?=[,.;:)`])", r"\1", text)
+def clear() -> None:
+    if screen := current():
+        screen.clear()
 
 
 def terminal() -> TextIO:
@@ -186,6 +160,18 @@ def say(text: str) -> None:
         screen.say(f"{host.name}: {text}")
 
 
+def tell(text: str) -> None:
+    """Print a line that is no part of the result."""
+    clear()
+    click.echo(text, terminal())
+
+
+def show(heading: str, lines: Iterable[str]) -> None:
+    """Print a list, unless it is empty."""
+    for line in bullets(heading, lines):
+        click.echo(line)
+
+
 def show_wait(text: str) -> None:
     """Tell the user what this host waits for."""
     host.log(text)
@@ -195,9 +181,7 @@ def show_wait(text: str) -> None:
 
 def ask(question: str) -> str:
     """Return what the user types, or "" without a terminal."""
-    screen = current()
-    if screen:
-        screen.clear()
+    clear()
     if not sys.stdin.isatty():
         return ""
     click.echo(f"{question} ", file=terminal(), nl=False)
@@ -209,6 +193,14 @@ def confirm(reason: str) -> None:
     screen = current()
     if screen and screen.confirms and ask(f"{reason}. Continue? [y/N]").lower() not in ("y", "yes"):
         raise ClusterError("nothing was changed", "Confirm with y, or add -y to the command.")
+
+
+def warn(text: str) -> None:
+    """Print a warning, and ask at a terminal. A script continues."""
+    if sys.stdin.isatty() and (screen := current()) and screen.confirms:
+        confirm(text)
+    else:
+        tell(f"Warning: {text}.")
 
 
 def _changes(identifier: str) -> int:

@@ -74,6 +74,17 @@ def wait_until(
         forget()
 
 
+def within(ready: Callable[[], object], seconds: float) -> bool:
+    """Return whether `ready()` has become true in time. Clients may be waiting, too."""
+    deadline, pause = time.monotonic() + seconds, 0.005
+    while not ready():
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(pause)
+        pause = min(2 * pause, 0.5)
+    return True
+
+
 def _error(what: str, seconds: float, seen: Seen, hint: str) -> ClusterError:
     return ClusterError(
         f"{host.name}: timed out after {seconds:.0f} s waiting for {what}{_colon(seen)}",

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
+from pgha.tasks import command
 
 # What would happen if a deploy left out a running member of a group.
 HARM = {
@@ -46,11 +47,11 @@ def refuse_running(undescribed: Sequence[ListedHost], cluster: Cluster) -> None:
     first, hosts = running[0], {host.name for host in cluster.hosts}
     if first.name in hosts:
         names = [m.name for m in running if m.name in hosts and m.group == first.group]
-        only = f" --data leaving_group={first.group}"
+        only = first.group
     else:
         names, only = [m.name for m in running if m.name not in hosts], ""
+    remove = command("remove", leaving=",".join(dict.fromkeys(names)), leaving_group=only)
     raise ClusterError(
         f"{first.name} {PRIMARY if first.is_primary else HARM[first.group]}",
-        "Add it again, or remove it from the cluster:"
-        f" `day2/remove.py --data leaving={','.join(dict.fromkeys(names))}{only}`.",
+        f"Add it again, or remove it from the cluster: `{remove}`.",
     )

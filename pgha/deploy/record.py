@@ -19,13 +19,15 @@ from pgha.hosts import Host
 from pgha.secrets import Secrets
 from pgha.settings import COMPONENTS, EFFECTS
 from pgha.settings.types import Effect
+from pgha.tasks import command
 from pgha.tls import DIRECTORY
 
 FILE = f"{DIRECTORY}/applied.json"
 MOVE_HINT = 'see "Change a name, a port or a directory" in docs/maintenance.md'
 VERSION_HINT = (
-    "Set postgresql_version = {}. Only day2/upgrade_major.py changes the major version, see"
-    " docs/upgrades.md. If this host has missed an undo, run day2/upgrade_undo.py again."
+    "Set postgresql_version = {}. Only"
+    f" {command('upgrade --major')} changes the major version, see docs/upgrades.md. If this host"
+    f" has missed an undo, run {command('upgrade --undo')} again."
 )
 
 

@@ -6,9 +6,9 @@ from difflib import get_close_matches
 from ipaddress import AddressValueError, IPv4Address
 from itertools import combinations
 
-from pgha.cluster import GROUPS, REQUIRED_GROUPS, SSH_PORT
+from pgha.cluster import SSH_PORT
 from pgha.errors import ClusterError
-from pgha.hosts import Host
+from pgha.hosts import GROUPS, REQUIRED_GROUPS, Host
 from pgha.inventory.names import InventoryHost
 
 # Names are also those of HAProxy's servers and in certificates. pyinfra's connectors have a prefix.

@@ -8,8 +8,9 @@ from typing import Any
 
 from pgha.errors import ClusterError
 from pgha.settings import COMPONENTS, KNOWN_NAMES
-from pgha.settings.options import OF_SCRIPTS, Options
+from pgha.settings.options import Options
 from pgha.settings.parameters import COMMON
+from pgha.tasks import Task, command
 
 CONNECTORS = ("ssh_", "docker_", "vagrant_", "_")  # the data of pyinfra itself
 
@@ -53,9 +54,9 @@ def refuse_misplaced(hosts: Sequence[InventoryHost], defaults: Mapping[str, Any]
                 )
 
 
-def check_data_names(script: str, names: Iterable[str]) -> None:
+def check_data_names(task: Task, names: Iterable[str]) -> None:
     """Refuse (ClusterError) what `--data` sets without an effect on a script."""
-    own = OF_SCRIPTS.get(script, ())
+    own = task.options.split()
     usable = {*own, *KNOWN_NAMES - Options.model_fields.keys()}
     for name in names:
         if name in usable or name.startswith(CONNECTORS):
@@ -63,6 +64,6 @@ def check_data_names(script: str, names: Iterable[str]) -> None:
         similar = get_close_matches(name, own, n=1) or get_close_matches(name, usable, n=1)
         options = f"Its options are {', '.join(own)}." if own else "It has no options."
         raise ClusterError(
-            f"{script} has no option or setting {name}",
+            f"{command(task.name)} has no option or setting {name}",
             f"Did you mean {similar[0]}?" if similar else options,
         )

@@ -7,6 +7,7 @@ from typing import Any
 from pgha.errors import ClusterError
 from pgha.inventory.names import InventoryHost
 from pgha.safety import EtcdMember, PatroniMember, leader
+from pgha.tasks import command
 
 # The groups that a host can leave.
 GROUPS = ("postgres", "etcd", "haproxy")
@@ -49,14 +50,14 @@ def _require_groups(
         raise ClusterError(
             f"cannot remove {name}: it is the repository host",
             'See "Replace a host, keeping its name and address" in docs/maintenance.md. To remove'
-            " the whole cluster, run day2/destroy.py.",
+            f" the whole cluster, run {command('destroy')}.",
         )
     for group in GROUPS:
         if _members(before, group) and not _members(after, group):
             raise ClusterError(
                 f"cannot remove {leaving}: no host would be left in the group {group}",
                 "Add another host, and deploy first. To remove the whole cluster, run"
-                " day2/destroy.py.",
+                f" {command('destroy')}.",
             )
 
 
@@ -85,7 +86,7 @@ def primary_to_move(members: Sequence[PatroniMember], staying: Collection[str]) 
         raise ClusterError(
             "cannot remove a host: no primary is running",
             "If the primary was just lost, wait until a replica has taken over. Otherwise see"
-            " verify.py.",
+            f" {command('check')}.",
         )
     for member in members:
         if member.name in staying and not member.is_healthy:

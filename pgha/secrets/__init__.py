@@ -17,6 +17,7 @@ import yaml
 
 from pgha.errors import ClusterError
 from pgha.secrets import ca_rotation
+from pgha.tasks import command
 from pgha.tls import CertificateAuthority
 
 # 32 of 62 characters are 190 bits. Without punctuation, shells, URLs and YAML need no quoting.
@@ -125,8 +126,8 @@ PEM = ("ca_key", "ca_certificate")
 # What `rotate=` cannot replace, and why.
 NOT_ROTATED = {
     "backup_cipher": "pgBackRest cannot change the passphrase of a repository",
-    "ca_key": "day2/rotate_certificates.py rotates the CA",
-    "ca_certificate": "day2/rotate_certificates.py rotates the CA",
+    "ca_key": f"{command('rotate certificates')} rotates the CA",
+    "ca_certificate": f"{command('rotate certificates')} rotates the CA",
 }
 PASSWORDS = tuple(name for name in NAMES if name not in NOT_ROTATED)
 

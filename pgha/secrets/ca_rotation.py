@@ -23,11 +23,11 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import serialization
 
 from pgha.errors import ClusterError
+from pgha.tasks import command
 from pgha.tls import CA_FILE, NEW_CA_HINT, CertificateAuthority
 
 PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----\n.+?\n-----END \1-----", re.DOTALL)
 ROTATION_HINT = 'See "Rotate the CA" in docs/secrets.md.'
-COMMAND = "pyinfra inventory.py day2/rotate_certificates.py -y"
 
 
 Action = Literal["prepare", "replace"]
@@ -105,7 +105,7 @@ def steps(
         if current is Stage.REPLACED:
             raise ClusterError(
                 "cannot prepare a new CA: the last rotation is not finished",
-                "Finish it with --data ca=replace.",
+                f"Finish it with {command('rotate ca', ca='replace')}.",
             )
         return [ca if current is Stage.PREPARED else prepared(ca, create_ca())]
     if current is Stage.PREPARED:
@@ -138,18 +138,18 @@ def next_step(before: Stage, now: Stage, may_write: bool) -> str:
         return (
             "All hosts trust both CAs, and the current one still signs. Before you continue, copy\n"
             f"{CA_FILE} from any host to every client that verifies certificates.\n"
-            f"{change}\n\n    {COMMAND} --data ca=replace\n"
+            f"{change}\n\n    {_step('replace')}\n"
         )
     if now is Stage.REPLACED:
         return (
             "The new CA has signed all certificates. Remove the second certificate of\n"
             "ca_certificate from what secrets_command prints. Then run:\n\n"
-            f"    {COMMAND} --data ca=replace\n"
+            f"    {_step('replace')}\n"
         )
     if before is Stage.SETTLED:
         return (
             "No new CA was prepared, so the current one stays. To start a rotation, run:\n\n"
-            f"    {COMMAND} --data ca=prepare\n"
+            f"    {_step('prepare')}\n"
         )
     return (
         "The new CA has signed all certificates, and hosts no longer trust the previous one. You\n"
@@ -201,3 +201,9 @@ def _blocks(text: str) -> list[str]:
 
 def _joined(*texts: str) -> str:
     return "".join(f"{block}\n" for text in texts for block in _blocks(text))
+
+
+def _step(name: str) -> str:
+    """Return a line that can be pasted."""
+    text = command("rotate ca", ca=name).replace(" --data", " -y --data")
+    return text if text.startswith("pgha ") else f"pyinfra inventory.py {text}"

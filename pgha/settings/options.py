@@ -6,39 +6,7 @@ from pydantic import ConfigDict, Field, model_validator
 
 from pgha.errors import ClusterError
 from pgha.settings.types import Component
-
-DEPLOY = (
-    "phases", "replaced_hosts", "new_repository", "restarts", "new_data", "drop", "bootstrap",
-    "rotate", "ca", "renew",
-)  # fmt: skip
-# What each script uses. Another one would be ignored there, so it is refused.
-OF_SCRIPTS = {
-    "deploy.py": DEPLOY,
-    "day2/adopt.py": ("confirm",),
-    "day2/adopt_undo.py": ("confirm",),
-    "day2/client_certificate.py": ("role",),
-    "day2/clone.py": ("target", "confirm"),
-    "day2/destroy.py": ("delete_backups", "confirm"),
-    "day2/drift.py": DEPLOY,
-    "day2/drill.py": ("fault", "confirm"),
-    "day2/failover.py": ("candidate", "confirm"),
-    "day2/reboot.py": ("reboot_host", "max_transaction_seconds"),
-    "day2/remove.py": ("leaving", "leaving_group"),
-    "day2/restore.py": ("target", "repository", "confirm"),
-    "day2/restore_table.py": ("target", "repository", "tables", "database", "load"),
-    "day2/restore_undo.py": ("target", "confirm"),
-    "day2/rotate_certificates.py": DEPLOY,
-    "day2/rotate_passwords.py": ("secrets", *DEPLOY),
-    "day2/show_secrets.py": ("secret",),
-    "day2/site_promote.py": ("confirm",),
-    "day2/site_switch.py": (),
-    "day2/switchover.py": ("candidate",),
-    "day2/upgrade.py": ("reboot", "max_transaction_seconds"),
-    "day2/upgrade_keep.py": (),
-    "day2/upgrade_major.py": ("major", "confirm", "max_transaction_seconds"),
-    "day2/upgrade_trial.py": ("major",),
-    "day2/upgrade_undo.py": ("confirm",),
-}
+from pgha.tasks import option
 
 
 class Options(Component, prefix=""):
@@ -128,7 +96,7 @@ class Options(Component, prefix=""):
         description="yes, or leave it out",
     )
     # Restores.
-    target: str | None = Field(None, description="a recovery target, as in day2/restore.py")
+    target: str | None = Field(None, description="a recovery target, as in docs/restore.md")
     repository: str | None = Field(
         None,
         title="The repository, if there are several.",
@@ -156,7 +124,7 @@ class Options(Component, prefix=""):
         """Refuse phases that would deploy new secrets to some services only."""
         if self.rotates and self.phases is not None:
             raise ClusterError(
-                "cannot rotate passwords or the CA in a run with phases=",
-                "Leave out phases=. Otherwise, some services would keep the old secrets.",
+                f"cannot rotate passwords or the CA in a run with {option('phases')}",
+                "Leave it out. Otherwise, some services would keep the old secrets.",
             )
         return self

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from pgha_cli.command_line import command, host, options, run
+from pgha_cli.command_line import EXCLUDE, command, excluding, host, options, run
 
 HEADING = "Deploy"
 
@@ -43,9 +43,6 @@ def _add_deploy_options(function: Any) -> Any:
     selection = click.option(
         "--limit", multiple=True, metavar="HOST", help="Only this host or group; can be repeated."
     )
-    exclusion = click.option(
-        "--exclude", multiple=True, metavar="HOST", help="Without this host or group."
-    )
     setting = click.option(
         "--set", "settings", multiple=True, metavar="NAME=VALUE",
         help="Use another value of a setting, in this run only.",
@@ -53,7 +50,7 @@ def _add_deploy_options(function: Any) -> Any:
     of_scripts = options(
         "phases", "restarts", "replaced_hosts", "new_repository", "new_data", "drop", "bootstrap"
     )
-    return selection(exclusion(setting(of_scripts(function))))
+    return selection(EXCLUDE(setting(of_scripts(function))))
 
 
 def _with_full_names(data: dict[str, Any]) -> dict[str, Any]:
@@ -69,7 +66,7 @@ def _with_full_names(data: dict[str, Any]) -> dict[str, Any]:
 def _arguments(limit: Sequence[str], exclude: Sequence[str], settings: Sequence[str]) -> list[str]:
     return [
         *(f"--limit={host(name)}" for name in limit),
-        *(f"--exclude={host(name)}" for name in exclude),
+        *excluding(exclude),
         *(f"--data={setting}" for setting in settings),
     ]
 
@@ -86,7 +83,7 @@ def plan(
         pgha plan
     """
     more = ["--diff"] if diff else []
-    run("deploy.py", _with_full_names(data), "--dry", *more, *_arguments(limit, exclude, settings))
+    run("deploy", _with_full_names(data), "--dry", *more, *_arguments(limit, exclude, settings))
 
 
 @command(HEADING)
@@ -104,6 +101,4 @@ def deploy(
         pgha deploy --limit haproxy
         pgha deploy --phases etcd,patroni
     """
-    run(
-        "deploy.py", _with_full_names(data), *_arguments(limit, exclude, settings), confirms=not yes
-    )
+    run("deploy", _with_full_names(data), *_arguments(limit, exclude, settings), confirms=not yes)

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import click
 
 from pgha.inventory.removal import GROUPS
-from pgha_cli.command_line import command, host, options, run
+from pgha_cli.command_line import EXCLUDE, YES, command, excluding, host, options, run
 
 HEADING = "Shrink and leave"
 
@@ -13,7 +13,7 @@ HEADING = "Shrink and leave"
 @command(HEADING)
 @click.argument("names", metavar="HOST...", nargs=-1, required=True)
 @click.option("--from", "group", type=click.Choice(GROUPS), help="Only from this group.")
-@click.option("-y", "--yes", is_flag=True, help="Do not ask.")
+@YES
 def remove(names: Sequence[str], group: str | None, yes: bool) -> None:
     """Remove hosts from the running cluster, also lost ones.
 
@@ -26,12 +26,12 @@ def remove(names: Sequence[str], group: str | None, yes: bool) -> None:
         pgha remove node3 --from postgres
     """
     leaving = ",".join(host(name) for each in names for name in each.split(","))
-    run("day2/remove.py", {"leaving": leaving, "leaving_group": group}, confirms=not yes)
+    run("remove", {"leaving": leaving, "leaving_group": group}, confirms=not yes)
 
 
 @command(HEADING)
 @options("delete_backups", "confirm")
-@click.option("--exclude", multiple=True, metavar="HOST", help="Without this host, which is lost.")
+@EXCLUDE
 def destroy(exclude: Sequence[str], **data: str | None) -> None:
     """Remove the cluster from all its hosts, with its data.
 
@@ -41,4 +41,4 @@ def destroy(exclude: Sequence[str], **data: str | None) -> None:
         pgha destroy
         pgha destroy --delete-backups
     """
-    run("day2/destroy.py", data, *(f"--exclude={host(name)}" for name in exclude))
+    run("destroy", data, *excluding(exclude))

@@ -2,13 +2,14 @@
 
 import os
 import sys
+from collections.abc import Sequence
 
 import click
 
 from operations import sessions
 from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
-from pgha_cli.command_line import command, host, inventory, run
+from pgha_cli.command_line import EXCLUDE, command, enter, excluding, host, run
 
 HEADING = "Look"
 UNITS = ("patroni", "etcd", "haproxy", "pgbouncer", "keepalived", "pgbackrest*", "pgha-*")
@@ -23,7 +24,7 @@ def status() -> None:
     \b
         pgha status
     """
-    run("day2/status.py")
+    run("status")
 
 
 @command(HEADING)
@@ -35,18 +36,19 @@ def check(is_json: bool) -> None:
         pgha check
         pgha check --json
     """
-    run("verify.py", {"verify_format": "json"} if is_json else None)
+    run("check", {"verify_format": "json"} if is_json else None)
 
 
 @command(HEADING)
 @json_option
-def drift(is_json: bool) -> None:
+@EXCLUDE
+def drift(is_json: bool, exclude: Sequence[str]) -> None:
     """Compare the cluster with its settings. The exit status is 3 if they differ.
 
     \b
         pgha drift
     """
-    run("day2/drift.py", {"verify_format": "json"} if is_json else None)
+    run("drift", {"verify_format": "json"} if is_json else None, *excluding(exclude))
 
 
 @command(HEADING)
@@ -60,12 +62,9 @@ def logs(name: str, follow: bool, lines: int) -> None:
         pgha logs node1
         pgha logs node1 --follow
     """
-    cluster = sessions.load(inventory())
-    units = " ".join(f"-u '{unit}'" for unit in UNITS)
-    more = "-f" if follow else "--no-pager"
-    sessions.execute(
-        sessions.require_host(cluster, host(name)), f"sudo journalctl {more} -n {lines} {units}"
-    )
+    found = sessions.find([sessions.require_host(enter("logs"), host(name))])
+    words = ["journalctl", "-f" if follow else "--no-pager", "-n", str(lines)]
+    sessions.execute(found, [*words, *(f"--unit={unit}" for unit in UNITS)], "root")
 
 
 @command(HEADING)
@@ -75,7 +74,7 @@ def live() -> None:
     \b
         pgha live
     """
-    cluster = sessions.load(inventory())
+    cluster = enter("live")
     if not cluster.group("monitoring"):
         raise ClusterError(
             "this cluster has no monitoring",

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import click
 
-from operations import sessions
-from pgha_cli.command_line import command, inventory, options, run
+from operations.procedures.importing import actions
+from pgha_cli.command_line import YES, command, enter, inventory, options, run
 
 HEADING = "Move in"
 
@@ -23,7 +23,7 @@ HEADING = "Move in"
 @click.option("--back", is_flag=True, help="Stop writes in the cluster, and open the source again.")
 @click.option("--finish", is_flag=True, help="End the import after the switch.")
 @click.option("--cancel", is_flag=True, help="End the import before the switch, and drop the copy.")
-@click.option("-y", "--yes", is_flag=True, help="Do not ask.")
+@YES
 def import_database(
     source: str | None, database: str | None, preview: bool, dump: bool, no_way_back: bool,
     yes: bool, **steps: bool,
@@ -46,23 +46,18 @@ def import_database(
         raise click.UsageError("--preview and --dump need a SOURCE.")
     if no_way_back and not steps["switch"]:
         raise click.UsageError("--no-way-back belongs to --switch.")
-    from operations.procedures.importing import actions
-
-    cluster = sessions.load(inventory())
     login = actions.login(source) if source else None
+    cluster = enter(" ".join(["import", *chosen]), not yes)
     try:
         primary = actions.primary_of(cluster)
         if login:
-            name = database or login["dbname"]
-            status = actions.begin(primary, login, name, dump, preview, not yes)
+            status = actions.begin(primary, login, database or login["dbname"], dump, preview)
         elif steps["status"]:
             status = actions.show(primary, database)
         elif steps["switch"] or steps["back"]:
-            status = actions.move_writes(
-                primary, database, steps["switch"], not no_way_back, not yes
-            )
+            status = actions.move_writes(primary, database, steps["switch"], not no_way_back)
         elif steps["finish"] or steps["cancel"]:
-            status = actions.finish(primary, database, steps["finish"], not yes)
+            status = actions.finish(primary, database, steps["finish"])
         else:
             status = actions.resume(primary, database)
     except KeyboardInterrupt:
@@ -108,26 +103,17 @@ def adopt(
         click.echo(f"Check these files, and run the next commands in {folder}.\n")
         click.get_current_context().meta["pgha.cluster"] = str(folder)
     if undo:
-        run("day2/adopt_undo.py", {"confirm": confirm})
+        run("adopt --undo", {"confirm": confirm})
     if folder or preview:
-        run("day2/adopt.py", None, "--dry")
+        run("adopt", None, "--dry")
     _adopt_and_deploy(confirm)
 
 
 def _adopt_and_deploy(confirm: str | None) -> None:
     """A deploy reads the hosts before it starts, so it needs a run of its own."""
-    deploy = [
-        sys.executable,
-        str(Path(__file__).parents[1]),
-        "deploy",
-        "-y",
-        "-c",
-        str(inventory()),
-    ]
-    if "pgha.ask_sudo_password" in click.get_current_context().meta:
-        deploy.append("--ask-sudo-password")
+    deploy = [sys.executable, str(Path(__file__).parents[1]), "deploy", "-yc", str(inventory())]
     try:
-        run("day2/adopt.py", {"confirm": confirm})
+        run("adopt", {"confirm": confirm})
     except SystemExit as end:
         if end.code:
             raise

@@ -5,8 +5,17 @@ from collections.abc import Sequence
 import click
 
 from operations import sessions
-from pgha.errors import ClusterError
-from pgha_cli.command_line import command, host, inventory, options, run
+from operations.procedures import one_member
+from pgha.cluster import SOCKET_DIR
+from pgha.tls import PATRONI_CURL
+from pgha_cli.command_line import (
+    YES,
+    command,
+    enter,
+    host,
+    options,
+    run,
+)
 
 HEADING = "Operate"
 # Everything after the command belongs to the other program, also what looks like an option.
@@ -25,16 +34,21 @@ def psql(replica: bool, database: str, arguments: Sequence[str]) -> None:
         pgha psql app -c "SELECT count(*) FROM orders"
         pgha psql --replica app < report.sql
     """
-    cluster = sessions.load(inventory())
+    cluster = enter("psql")
     if database.startswith("-"):  # an option of psql, without a database
         database, arguments = "postgres", (database, *arguments)
-    name = sessions.replica(cluster) if replica else sessions.primary(cluster)
-    sessions.execute(name, sessions.psql(cluster, database, arguments))
+    curl = f"{PATRONI_CURL} https://{{address}}:{cluster.patroni.rest_port}"
+    test = f"{curl}/replica | grep -q streaming" if replica else f"{curl}/leader"
+    problem = "no replica is streaming" if replica else "there is no primary"
+    login = ("-h", SOCKET_DIR, "-p", str(cluster.postgresql.port), "-d", database)
+    name = sessions.find(cluster.postgres_members, test, problem)
+    sessions.execute(name, ["psql", *login, *arguments])
 
 
 @command(HEADING)
 @click.argument("name", metavar="[HOST]", required=False)
-def switchover(name: str | None) -> None:
+@YES
+def switchover(name: str | None, yes: bool) -> None:
     """Move the primary to another host.
 
     By default, that is the replica with the least lag. Clients of the pooled port see no error.
@@ -44,7 +58,7 @@ def switchover(name: str | None) -> None:
         pgha switchover
         pgha switchover node2
     """
-    run("day2/switchover.py", {"candidate": name and host(name)})
+    run("switchover", {"candidate": name and host(name)}, confirms=not yes)
 
 
 @command(HEADING)
@@ -61,53 +75,31 @@ def failover(name: str | None, preview: bool, confirm: str | None) -> None:
         pgha failover
     """
     data = {"candidate": name and host(name), "confirm": confirm}
-    run("day2/failover.py", data, *["--dry"] * preview)
+    run("failover", data, *["--dry"] * preview)
 
 
 @command(HEADING)
 @click.argument("name", metavar="HOST")
-@click.option("-y", "--yes", is_flag=True, help="Do not ask, even for the primary.")
+@YES
 def restart(name: str, yes: bool) -> None:
-    """Restart PostgreSQL on a host. It refuses while another member is not healthy.
+    """Restart PostgreSQL on a host. It asks first if that is the primary or the last replica.
 
     \b
         pgha restart node2
     """
-    cluster = sessions.load(inventory())
-    name = sessions.require_host(cluster, host(name), "postgres")
-    members = sessions.members(cluster)
-    for other, member in members.items():
-        if other != name and member["state"] not in sessions.HEALTHY:
-            raise ClusterError(
-                f"cannot restart {name}, because {other} is {member['state']}",
-                "Repair that member first: see `pgha check`.",
-            )
-    is_primary = name in members and members[name]["role"] == "leader"
-    if is_primary and not yes:
-        question = f"{name} is the primary: writes stop, and sessions end. Continue?"
-        click.confirm(question, abort=True, err=True)
-    scope = cluster.general.name
-    sessions.execute(name, sessions.as_postgres("patronictl", "restart", scope, name, "--force"))
+    one_member.restart(enter("restart", not yes), host(name))
 
 
 @command(HEADING)
 @click.argument("name", metavar="HOST")
-def reinit(name: str) -> None:
+@YES
+def reinit(name: str, yes: bool) -> None:
     """Re-create the data of a replica.
 
     \b
         pgha reinit node3
     """
-    cluster = sessions.load(inventory())
-    name = sessions.require_host(cluster, host(name), "postgres")
-    primary = sessions.primary(cluster)
-    if name == primary:
-        raise ClusterError(
-            f"{name} is the primary, whose data cannot be re-created",
-            "Move the primary first: pgha switchover.",
-        )
-    words = ("patronictl", "reinit", cluster.general.name, name, "--force", "--wait")
-    sessions.execute(primary, sessions.as_postgres(*words))
+    one_member.reinit(enter("reinit", not yes), host(name))
 
 
 @command(HEADING)
@@ -121,7 +113,7 @@ def drill(fault: str, confirm: str | None) -> None:
     \b
         pgha drill patroni-killed
     """
-    run("day2/drill.py", {"fault": fault, "confirm": confirm})
+    run("drill", {"fault": fault, "confirm": confirm})
 
 
 @command(HEADING, context_settings=PASSED_ON)
@@ -132,9 +124,8 @@ def patronictl(arguments: Sequence[str]) -> None:
     \b
         pgha patronictl list
     """
-    cluster = sessions.load(inventory())
-    name = sessions.database_host(cluster)  # also without a primary
-    sessions.execute(name, sessions.as_postgres("patronictl", *arguments))
+    name = sessions.find(enter("patronictl").postgres_members)  # also without a primary
+    sessions.execute(name, ["patronictl", *arguments])
 
 
 @command(HEADING, context_settings=PASSED_ON)
@@ -145,9 +136,9 @@ def pgbackrest(arguments: Sequence[str]) -> None:
     \b
         pgha pgbackrest info
     """
-    cluster = sessions.load(inventory())
+    cluster = enter("pgbackrest")
     words = ("pgbackrest", f"--stanza={cluster.stanza}", *arguments)
-    sessions.execute(cluster.repository.name, sessions.as_postgres(*words))
+    sessions.execute(sessions.find([cluster.repository]), words)
 
 
 @command(HEADING, "export-monitoring")
@@ -157,4 +148,4 @@ def export_monitoring() -> None:
     \b
         pgha export-monitoring
     """
-    run("day2/export_monitoring.py")
+    run("export-monitoring")

@@ -5,9 +5,10 @@ from collections.abc import Sequence
 import click
 
 from operations import sessions
+from operations.pgbackrest import repositories
 from pgha.errors import ClusterError
 from pgha.settings.repositories import MAIN
-from pgha_cli.command_line import command, inventory, options, run
+from pgha_cli.command_line import command, enter, options, run
 
 HEADING = "Backups"
 
@@ -21,9 +22,7 @@ def backup(kind: str, repository: str | None) -> None:
     \b
         pgha backup full
     """
-    from operations.pgbackrest import repositories
-
-    cluster = sessions.load(inventory())
+    cluster = enter("backup")
     known = {each.name: each for each in repositories.by_number(cluster).values()}
     if (repository or MAIN) not in known:
         raise ClusterError(
@@ -32,9 +31,8 @@ def backup(kind: str, repository: str | None) -> None:
     unit = f"{repositories.service_name(known[repository or MAIN])}@{kind}.service"
     # The journal has pgBackRest's progress.
     follow = f"journalctl -q -o cat -n 0 -f -u {unit} & systemctl start {unit}; status=$?"
-    sessions.execute(
-        cluster.repository.name, f"sudo sh -c '{follow}; sleep 1; kill $!; exit $status'"
-    )
+    words = ["sh", "-c", f"{follow}; sleep 1; kill $!; exit $status"]
+    sessions.execute(cluster.repository.name, words, "root")
 
 
 @command(HEADING)
@@ -63,13 +61,13 @@ def restore(
         raise ClusterError("no time given", "Add one, such as 2026-03-01 14:29+01:00.")
     more = ["--dry"] if preview else []
     data = {"target": target, "repository": repository, "confirm": confirm}
-    run("day2/restore_undo.py" if undo else "day2/restore.py", data, *more)
+    run("restore --undo" if undo else "restore", data, *more)
 
 
 @command(HEADING, "restore-table")
 @click.argument("tables", nargs=-1)
 @click.option("--at", "target", required=True, metavar="TIME", help="The time, with its zone.")
-@click.option("--limit", metavar="HOST", help="pgbackrest, if a database host is down.")
+@click.option("--limit", metavar="HOST", hidden=True)
 @options("database", "load")
 def restore_table(
     tables: Sequence[str], target: str, limit: str | None, database: str | None, load: str | None
@@ -86,7 +84,7 @@ def restore_table(
         "database": database,
         "load": load,
     }
-    run("day2/restore_table.py", data, *([f"--limit={limit}"] if limit else []))
+    run("restore-table", data, *([f"--limit={limit}"] if limit else []))
 
 
 @command(HEADING, "test-backup")
@@ -96,7 +94,7 @@ def test_backup() -> None:
     \b
         pgha test-backup
     """
-    run("day2/restore_test.py", None, "--limit=pgbackrest")
+    run("test-backup")
 
 
 @command(HEADING)
@@ -112,4 +110,4 @@ def clone(target: str, preview: bool, confirm: str | None) -> None:
         pgha clone latest
     """
     more = ["--dry"] if preview else []
-    run("day2/clone.py", {"target": target, "confirm": confirm}, *more)
+    run("clone", {"target": target, "confirm": confirm}, *more)

@@ -2,7 +2,7 @@
 
 import click
 
-from pgha_cli.command_line import command, run
+from pgha_cli.command_line import EXCLUDE, command, excluding, run
 
 HEADING = "Passwords and certificates"
 
@@ -18,13 +18,14 @@ def password(name: str | None, is_all: bool) -> None:
     """
     if not (name or is_all):
         raise click.UsageError("Name a role, such as app, or add --all.")
-    run("day2/show_secrets.py", {"secret": name})
+    run("password", {"secret": name})
 
 
 @command(HEADING)
 @click.argument("kind", type=click.Choice(["passwords", "certificates", "ca"]))
 @click.argument("names", nargs=-1)
-def rotate(kind: str, names: tuple[str, ...]) -> None:
+@EXCLUDE
+def rotate(kind: str, names: tuple[str, ...], exclude: tuple[str, ...]) -> None:
     """Replace passwords, certificates or the CA.
 
     The cluster keeps running. Without names, all passwords change. The CA takes two steps:
@@ -38,12 +39,12 @@ def rotate(kind: str, names: tuple[str, ...]) -> None:
         pgha rotate ca replace
     """
     if kind == "passwords":
-        run("day2/rotate_passwords.py", {"secrets": ",".join(names) or None})
+        run("rotate passwords", {"secrets": ",".join(names) or None}, *excluding(exclude))
     if kind == "ca" and names not in (("prepare",), ("replace",)):
         raise click.UsageError("Say which step: `pgha rotate ca prepare`, then `replace`.")
     if kind == "certificates" and names:
         raise click.UsageError("All certificates are renewed together: leave out the names.")
-    run("day2/rotate_certificates.py", {"ca": names[0]} if names else None)
+    run("rotate certificates", {"ca": names[0]} if names else None, *excluding(exclude))
 
 
 @command(HEADING, "client-certificate")
@@ -54,4 +55,4 @@ def client_certificate(role: str) -> None:
     \b
         pgha client-certificate reporting
     """
-    run("day2/client_certificate.py", {"role": role})
+    run("client-certificate", {"role": role})

@@ -27,7 +27,7 @@ def switch() -> None:
     \b
         pgha -c lyon site switch
     """
-    run("day2/site_switch.py")
+    run("site switch")
 
 
 @site.command()
@@ -39,4 +39,4 @@ def promote(preview: bool, confirm: str | None) -> None:
     \b
         pgha -c lyon site promote
     """
-    run("day2/site_promote.py", {"confirm": confirm}, *["--dry"] * preview)
+    run("site promote", {"confirm": confirm}, *["--dry"] * preview)

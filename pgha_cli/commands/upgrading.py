@@ -5,12 +5,10 @@ from typing import Any
 
 import click
 
-from pgha.settings.options import OF_SCRIPTS
-from pgha_cli.command_line import command, host, options, run
+from pgha.tasks import TASKS
+from pgha_cli.command_line import EXCLUDE, YES, command, excluding, host, options, run
 
 HEADING = "Upgrade"
-YES = click.option("-y", "--yes", is_flag=True, help="Do not ask before services restart.")
-SCRIPTS = {"test": "trial", "keep": "keep", "undo": "undo"}
 
 
 @command(HEADING)
@@ -20,7 +18,7 @@ SCRIPTS = {"test": "trial", "keep": "keep", "undo": "undo"}
 @click.option("--test", is_flag=True, help="With --major: only test it, on a restored copy.")
 @click.option("--keep", is_flag=True, help="Give up the way back from a major upgrade.")
 @click.option("--undo", is_flag=True, help="Return to the version before a major upgrade.")
-@click.option("--exclude", multiple=True, metavar="HOST", help="With --undo: a host that is lost.")
+@EXCLUDE
 @options("max_transaction_seconds", "confirm")
 @YES
 def upgrade(preview: bool, exclude: Sequence[str], yes: bool, **data: Any) -> None:
@@ -35,16 +33,16 @@ def upgrade(preview: bool, exclude: Sequence[str], yes: bool, **data: Any) -> No
         pgha upgrade --major 19
         pgha upgrade --keep
     """
-    chosen = [script for flag, script in SCRIPTS.items() if data.pop(flag)]
+    chosen = [flag for flag in ("test", "keep", "undo") if data.pop(flag)]
     if len(chosen) > 1:
         raise click.UsageError("--test, --keep and --undo exclude each other")
     kind = chosen[0] if chosen else "major" if data["major"] else ""
-    script = f"day2/upgrade_{kind}.py" if kind else "day2/upgrade.py"
+    task = f"upgrade --{kind}" if kind else "upgrade"
     for name, value in data.items():
-        if value is not None and name not in OF_SCRIPTS[script]:
+        if value is not None and name not in TASKS[task].options.split():
             raise click.UsageError(f"--{name.replace('_', '-')} has no effect in this upgrade")
-    arguments = [*["--dry"] * preview, *(f"--exclude={host(name)}" for name in exclude)]
-    run(script, data, *arguments, confirms=not yes)
+    arguments = [*["--dry"] * preview, *excluding(exclude)]
+    run(task, data, *arguments, confirms=not yes)
 
 
 @command(HEADING)
@@ -59,4 +57,4 @@ def reboot(name: str, yes: bool, **data: Any) -> None:
     \b
         pgha reboot node3
     """
-    run("day2/reboot.py", {"reboot_host": host(name), **data}, confirms=not yes)
+    run("reboot", {"reboot_host": host(name), **data}, confirms=not yes)

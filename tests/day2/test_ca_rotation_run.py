@@ -52,7 +52,7 @@ def rotate(*arguments: str, secrets: Path, action: str = "prepare") -> Run:
 @pytest.mark.parametrize("option", ["--limit", "--exclude"])
 def test_refuses_to_leave_out_a_host(option: str, secrets_file: Path) -> None:
     text = refused(rotate("-y", option, "haproxy", secrets=secrets_file))
-    assert "is excluded from this run" in text
+    assert "but it is not part of this run" in text
     assert read_file(secrets_file) == SECRETS
 
 

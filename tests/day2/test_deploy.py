@@ -276,7 +276,7 @@ UNFIT_HOSTS = {
     "ufw": ["@fake/haproxy has the firewall ufw", "`ufw disable`"],
     "foreign_data": ["/data/pgdata on @fake/node3 holds a PostgreSQL 15 cluster", "adopt it"],
     "foreign_files": ["/data/pgdata on @fake/node3 holds a set of other files", "Move it away"],
-    "restoring": ["a restore on @fake/node3 is unfinished", "cancel it"],
+    "restoring": ["a restore to latest is unfinished", "cancel it"],
     "small_disk": ["@fake/node1 has only 100 MiB free", "larger disk"],
     "managed": ["@fake/node1 belongs to a running cluster", "Copy the secrets file from"],
 }
@@ -543,7 +543,7 @@ def test_ctrl_c_fails_and_says_what_to_do() -> None:
         FAKE, "deploy.py", "-y", "--data", "secrets_command=sh -c 'kill -INT $PPID; sleep 5'"
     )
     assert run.code == 130
-    assert "interrupted\n    HINT: Look at day2/status.py." in run.stderr
+    assert "interrupted\n    HINT: Look at `day2/status.py`." in run.stderr
 
 
 def test_patroni_gets_no_password_that_etcd_lacks(secrets_file: Path) -> None:

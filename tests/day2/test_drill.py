@@ -18,7 +18,10 @@ def test_all_selects_every_fault_for_drills() -> None:
 
 @pytest.mark.parametrize("name", [None, "primary-killed", "nonsense"])
 def test_other_faults_are_refused(name: str | None) -> None:
-    with pytest.raises(PyinfraError, match="HINT: Add --data fault=all, or one of patroni-killed"):
+    with pytest.raises(
+        PyinfraError,
+        match="--data fault=all, or name one of patroni-killed",
+    ):
         drill.selected_faults(name)
 
 

@@ -7,7 +7,9 @@ from typing import Any
 
 import pytest
 
+from operations.run import PHASES
 from tests.support.clusters import ROOT
+from tests.support.matrix import UPGRADED
 from tests.support.scripts import Run, data, refused, simulate
 
 Script = Callable[..., Run]
@@ -18,10 +20,6 @@ SWITCHOVER = (
     "Switch over: node1",
     "Resume pooled sessions: haproxy",
 )
-# A major upgrade that has ended, with its way back on node3.
-UPGRADED = {
-    "upgrade": {"node3": "finished"}, "versions": {"node1": 19, "node2": 19}, "stopped": ["node3"],
-}  # fmt: skip
 
 
 @pytest.fixture
@@ -156,6 +154,30 @@ def test_a_primary_that_leaves_hands_over_and_loses_its_data_last(script: Script
         "Delete the data: node2",
         f"Forget the hosts that have left: {ALL}",
     )
+
+
+def test_a_deploy_with_the_host_ends_its_interrupted_removal(script: Script) -> None:
+    forget = f"Forget the hosts that have left: {ALL}"
+    assert forget in script("deploy.py", {"leaving": ["@fake/node3"]}).steps
+    assert forget not in script("deploy.py", {"leaving": ["node4"]}).steps
+
+
+def test_a_restore_leaves_the_way_back_from_an_upgrade_alone(script: Script) -> None:
+    run = script("day2/restore.py", UPGRADED, target="latest", confirm="pgha")
+    assert_steps(run, "Stop the replicas: node1", "Re-create the replicas: node2")
+    assert [step for step in run.steps if "node3" in step] == []
+    assert "that member stays as it is" in run.stderr
+
+
+def test_a_restore_names_the_import_that_it_breaks(script: Script) -> None:
+    run = script("day2/restore.py", {"imports": ["shop"]}, "--dry", target="latest")
+    assert "the import of shop is open; it cannot continue afterwards" in run.stderr
+
+
+def test_an_adoption_has_each_phase_or_leaves_it_to_the_deploy(script: Script) -> None:
+    names = script("day2/adopt.py", {"adoption": {}}, confirm="pgha").names
+    later = {phase for phase in PHASES if f"== {phase} ==" not in names}
+    assert later == {"firewall", "patroni", "monitoring"}
 
 
 def test_a_cluster_is_destroyed_without_a_failover_and_keeps_its_backups(script: Script) -> None:

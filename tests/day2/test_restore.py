@@ -88,7 +88,7 @@ REFUSED: dict[str, tuple[dict[str, str], str, list[str]]] = {
     "unfinished restore to another target": (
         {"target": TARGET, "confirm": "pgha"},
         "another_restore",
-        ["a restore to latest was begun", "--data target='latest'", "day2/restore_undo.py"],
+        ["a restore to latest is unfinished", "--data target=latest", "day2/restore_undo.py"],
     ),
 }
 
@@ -104,7 +104,7 @@ def test_refuses_before_any_change(
 def test_refuses_a_run_without_all_database_hosts(secrets_file: Path) -> None:
     options = data(target=TARGET, confirm="pgha")
     error = refused(restore("-y", "--exclude", "@fake/node3", *options, secrets=secrets_file))
-    assert "@fake/node3 is not part of this run" in error
+    assert "needs @fake/node3, but it is not part of this run" in error
 
 
 def test_continues_an_unfinished_restore_to_the_same_target(secrets_file: Path) -> None:

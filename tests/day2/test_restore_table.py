@@ -55,7 +55,7 @@ REFUSED: dict[str, tuple[dict[str, str], list[str]]] = {
     ),
     "load a whole database": (
         {"target": TARGET, "load": "yes"},
-        ["cannot load a whole database", "Add tables="],
+        ["cannot load a whole database", "Name tables, or leave load= out"],
     ),
     "load=no": ({"target": TARGET, "load": "no"}, ["load cannot be 'no'"]),
     "another repository": (

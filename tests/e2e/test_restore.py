@@ -190,9 +190,9 @@ def test_a_killed_restore_can_be_continued(old_data_removed: None) -> None:
             continue  # it may not have written its plan yet
         refusal = bed.pyinfra("deploy.py", "-y")
         assert refusal.code != 0, operation
-        assert "is unfinished, and Patroni must not start" in refusal.stderr, operation
+        assert "is unfinished (begun " in refusal.stderr, operation
     another = restore("latest")
-    assert "was begun" in another.stderr
+    assert "is unfinished (begun " in another.stderr
     run = restore(target)
     assert run.code == 0, run.stderr[-6000:]
     assert rows() == {1}

@@ -11,7 +11,10 @@ import re as _re
 import time as _time
 from dataclasses import replace as _replace
 
-from pgha.cluster import GROUPS as _GROUPS
+from pyinfra.api import Host as _Host
+
+from facts.together import Together as _Together
+from pgha.hosts import GROUPS as _GROUPS
 from pgha.metrics import PORTS as _PORTS
 from pgha.postgres.patroni_config import dynamic_configuration
 from pgha.systems.platforms import Platform as _Platform
@@ -74,11 +77,8 @@ _psql = {
 }
 
 
-def _data(content="absent", version="", free=9000, managed="", restoring=""):
-    return (
-        f"data={content}\nversion={version}\nfree={free}\nmanaged={managed}"
-        f"\nrestoring={restoring}\ndynamic="
-    )
+def _data(content="absent", version="", free=9000, managed=""):
+    return f"data={content}\nversion={version}\nfree={free}\nmanaged={managed}\ndynamic="
 
 
 def _record(**values):
@@ -170,33 +170,33 @@ _SITUATIONS = {
     "managed": ("node1", "PG_VERSION", _data("cluster", version="18", managed="1")),
     "renamed": (
         "node1",
-        "/etc/pgha/applied.json",
+        "applied.json ; awk",
         'patroni scope: "shop"\npatroni name: "@fake/node1"\nend',
     ),
     "newer_secrets": (
         "haproxy",
-        "/etc/pgha/applied.json",
+        "applied.json ; awk",
         _record(name="@fake/haproxy", secrets=2),
     ),
     "newer_version": (
         "haproxy",
-        "/etc/pgha/applied.json",
+        "applied.json ; awk",
         _record(name="@fake/haproxy", version="99.1.0"),
     ),
-    "new_host_name": ("node2", "/etc/pgha/applied.json", _record(name="db2")),
-    "copied_host": ("every host", "/etc/pgha/applied.json", _record(name="@fake/node3")),
-    "exchanged_host": ("node2", "/etc/pgha/applied.json", _record(name="@fake/node3")),
+    "new_host_name": ("node2", "applied.json ; awk", _record(name="db2")),
+    "copied_host": ("every host", "applied.json ; awk", _record(name="@fake/node3")),
+    "exchanged_host": ("node2", "applied.json ; awk", _record(name="@fake/node3")),
     "new_port": (
         "haproxy",
-        "/etc/pgha/applied.json",
+        "applied.json ; awk",
         _record(name="@fake/haproxy", settings={"postgresql_port": 5433}),
     ),
     "with_a_nas": (
         "every host",
-        "/etc/pgha/applied.json",
+        "applied.json ; awk",
         _record(settings={"pgbackrest_repositories": [{"name": "nas"}]}),
     ),
-    "new_addresses": ("every host", "/etc/pgha/applied.json", _record(address="10.9.9.9")),
+    "new_addresses": ("every host", "applied.json ; awk", _record(address="10.9.9.9")),
     "locked": ("node2", "flock -n", "deploy.py, started by max"),
     "former_state": ("node1", "get --print-value-only", "7351234567890123456"),
     "missing_primary": (
@@ -213,22 +213,22 @@ _SITUATIONS = {
     "disk_not_mounted": ("node3", "PG_VERSION", _data(managed="1")),
     "restoring": (
         "node3",
-        "PG_VERSION",
-        _data("cluster", version="18", managed="1", restoring="plan"),
+        "echo adopting",
+        f"restore {_json.dumps(_unfinished)}\nadopting\nleaving\ncas 1",
     ),
-    "paused": ("node2", "/config", _json.dumps({"pause": True})),
+    "paused": (
+        "every host",
+        "for pair in",
+        [f"{name} {_json.dumps(status | {'pause': True})}" for name, status in _patroni.items()],
+    ),
     "backups_are_left": ("pgbackrest", "--output=json", _info(100 << 20)),
     "large_backup": ("pgbackrest", "--output=json", _info(16 << 30)),
     "main_unreadable": ("pgbackrest", "backrest --output=json info", [str(_noon), "null"]),
     "main_without_stanza": ("pgbackrest", "backrest --output=json info", [str(_noon), "[]"]),
     "source_unreadable": ("node1", "backrest --output=json info", [str(_noon), "null"]),
     "tablespaces": ("pgbackrest", '--set="$label"', _json.dumps([{"backup": [_far]}])),
-    "no_etcdctl": ("node1", "endpoint health", "[]"),
-    "no_quorum": (
-        "every host",
-        "endpoint health",
-        _json.dumps([one | {"health": False} for one in _health]),
-    ),
+    "no_etcdctl": ("node1", "has_leader", ""),
+    "no_quorum": ("every host", "has_leader", ""),
     "another_database": ("node3", "mountpoint", _progress(system=8)),
     "no_room": ("node3", "mountpoint", _progress(free=300)),
     "mounted": ("node3", "mountpoint", _progress(immovable="mount")),
@@ -260,7 +260,7 @@ _SITUATIONS = {
         "pgbackrest",
         {
             "if [ -e /etc/pgha/ca.crt ]": "-----BEGIN CERTIFICATE-----\nend",
-            "/etc/pgha/applied.json": _record(
+            "applied.json ; awk": _record(
                 name="@fake/pgbackrest", settings={"cluster_name": "shop"}
             ),
         },
@@ -278,22 +278,14 @@ _SITUATIONS = {
 }
 
 
-def _together(name, changed):
-    """Return the output of the commands that read several facts, by a part of the last fact."""
-    directories = {"haproxy": 0, "pgbackrest": 3}.get(name, 2)
-    parts = {
-        "/etc/pgha/applied.json": "end",
-        "readlink -m": "path /data/x\n" * directories + "end",
-        "ss -Hlntp": "end",
-        "read_paths": "end",
-        "PG_VERSION": _data(),
-    }
-    outputs = [f"pgha-fact\n{changed.get(part, output)}" for part, output in parts.items()]
-    return {
-        _re.compile("(?s)pgha-fact.*PG_VERSION"): "\n".join(outputs),
-        _re.compile("(?s)pgha-fact.*ss -Hlntp"): "\n".join(outputs[:4]),
-        "pgha-fact": outputs[0],
-    }
+def _get_fact(host, fact, _read=_Host.get_fact, **arguments):
+    """Read facts one by one, so that each finds its output."""
+    if fact is _Together:
+        return [host.get_fact(each, **given) for each, given in arguments["requests"]]
+    return _read(host, fact, **arguments)
+
+
+_Host.get_fact = _get_fact
 
 
 def _outputs(name):
@@ -365,7 +357,16 @@ def _outputs(name):
         "--output=json": "[]",
     }
     usual = {part: text for part, text in usual.items() if part not in changed}
-    return _together(name, changed) | changed | usual
+    first = {
+        "echo adopting": "restore \nadopting\nleaving\ncas",
+        "applied.json ; awk": "end",
+        "readlink -m": "path /data/x\n" * {"haproxy": 0, "pgbackrest": 3}.get(name, 2) + "end",
+        "ss -Hlntp": "end",
+        "read_paths": "end",
+        "has_leader": "etcd_server_has_leader 1",
+        "pgha_import": "",
+    }
+    return {part: changed.get(part, text) for part, text in first.items()} | changed | usual
 
 
 def _identities(name):

@@ -1,28 +1,39 @@
-"""What `pgha` reads on hosts over SSH."""
+"""How `pgha` finds a host, and runs a program there."""
 
 import subprocess
-from types import SimpleNamespace
 
+import gevent.subprocess
 import pytest
 
 from operations import sessions
+from operations.util import connection
+from pgha.errors import ClusterError
 from tests.support.clusters import cluster_with
 
-
-def test_reads_the_primary_although_the_shell_prints_a_banner(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    output = 'Authorized use only\n{"members": [{"name": "node2", "role": "leader"}]}\n'
-    answer = SimpleNamespace(returncode=0, stdout=output)
-    monkeypatch.setattr(sessions, "_ssh", lambda *_: [])
-    monkeypatch.setattr(subprocess, "run", lambda *_, **__: answer)
-    assert sessions.primary(cluster_with()) == "node2"
+MEMBERS = cluster_with().postgres_members
 
 
-def test_patronictl_needs_no_primary_and_no_patroni(monkeypatch: pytest.MonkeyPatch) -> None:
-    def run(words: list[str], **_: object) -> SimpleNamespace:
-        return SimpleNamespace(returncode=255 if words == ["node1"] else 0)
+def answer(monkeypatch: pytest.MonkeyPatch, **scripts: str) -> None:
+    monkeypatch.setattr(sessions, "_ssh", lambda name, _: ["sh", "-c", scripts[name]])
+    monkeypatch.setattr(sessions, "_without_sudo", set())
 
-    monkeypatch.setattr(sessions, "_ssh", lambda name, _: [name])
-    monkeypatch.setattr(subprocess, "run", run)
-    assert sessions.database_host(cluster_with()) == "node2"
+
+def test_the_first_host_that_passes_is_taken_while_another_one_hangs(monkeypatch) -> None:
+    answer(monkeypatch, node1="exit 255", node2="echo Authorized use only", node3="exec sleep 1d")
+    monkeypatch.setattr(subprocess, "Popen", gevent.subprocess.Popen)  # as in a run
+    assert sessions.find(MEMBERS) == "node2"
+
+
+def test_without_such_a_host_the_error_names_those_that_are_down(monkeypatch) -> None:
+    answer(monkeypatch, node1="exit 255", node2="exit 1", node3="exit 1")
+    with pytest.raises(ClusterError, match="there is no primary; could not log in to node1\n"):
+        sessions.find(MEMBERS, problem="there is no primary")
+
+
+def test_the_password_for_sudo_is_in_no_command_line(monkeypatch) -> None:
+    monkeypatch.setenv(connection.SUDO_PASSWORD, "s3cret")
+    monkeypatch.setattr(connection, "sudo_password", lambda _: "s3cret")
+    monkeypatch.setattr(sessions, "_ssh", lambda _, line: ["sh", "-c", 'echo "$0"; cat', line])
+    process = sessions.start("node1", ["psql"], stdout=subprocess.PIPE)
+    command, stdin = process.communicate(b"SELECT")[0].split(b"\n", 1)
+    assert (b"s3cret" in command, stdin) == (False, b"s3cret\nSELECT")

@@ -6,6 +6,7 @@ import pytest
 
 from facts.gate import Gate
 from operations import status
+from pgha.procedures import states
 from tests.support import harness
 
 OTHERS = ("node2", "node3")
@@ -52,8 +53,9 @@ Last backup: full 20250101-010000F, 2025-01-01 01:00 UTC, 30 MiB
 def test_status_says_why_no_member_is_promoted(capsys: pytest.CaptureFixture[str]) -> None:
     members = {"node1": "replaying", "node2": "unreachable", "node3": "replaying"}
     gate = Gate(True, "no member is promoted: the last commit may be only on node2", [])
-    screen = printed(capsys, facts={"PatroniStatus": members, "GateState": gate})
-    assert "\n\nNo member is promoted: the last commit may be only on node2.\n" in screen
+    facts, findings = {"PatroniStatus": members, "GateState": gate}, [*states.of_members([], [])]
+    screen = printed(capsys, facts=facts, arguments={"findings": findings})
+    assert "\n\nWarning: no member is promoted: the last commit may be only on node2\n" in screen
 
 
 def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:
@@ -64,7 +66,7 @@ def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:
     assert "Last backup: unknown, because no route" in printed(capsys, unreadable, facts=facts)
     assert "unknown, because pgBackRest on" in printed(capsys, None, facts=facts)
     active = ["node1", "node2", "node3"]
-    assert "does not include pgbackrest" in printed(capsys, facts=facts, active=active)
+    assert "pgbackrest is not part of this run" in printed(capsys, facts=facts, active=active)
 
 
 def test_a_run_without_a_database_host_says_so(capsys: pytest.CaptureFixture[str]) -> None:

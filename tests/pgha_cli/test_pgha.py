@@ -6,9 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util.screen import in_own_terms
 from pgha.inventory import user_files
-from pgha.settings.options import OF_SCRIPTS, Options
 from tests.support.clusters import ROOT
 from tests.support.home import Home
 
@@ -166,11 +164,6 @@ def test_a_setting_in_the_file_of_the_wrong_group_is_refused(home: Home) -> None
     assert "this cluster has no monitoring" in home.refused("live")
 
 
-def test_every_option_belongs_to_a_script() -> None:
-    assert {name for names in OF_SCRIPTS.values() for name in names} == Options.model_fields.keys()
-    assert [path for path in OF_SCRIPTS if not (ROOT / path).exists()] == []
-
-
 def test_the_live_page_of_a_cluster_without_monitoring(home: Home) -> None:
     (home.path / "inventory.py").write_text(HOSTS)
     assert "this cluster has no monitoring" in home.refused("live")
@@ -180,25 +173,3 @@ def test_drift_as_json(home: Home) -> None:
     done = home.pgha("drift", "--json", "-c", FAKE)
     assert done.returncode == 3, done.stderr
     assert json.loads(done.stdout)["drift"]
-
-
-@pytest.mark.parametrize(
-    ("message", "own"),
-    [
-        ("Add --data drop=old_shop to drop it.", "Add --drop old_shop to drop it."),
-        ("add --data new_repository=yes", "add --new-repository"),
-        ("add --data new_data=node3 to", "add --new-data node3 to"),
-        ("Look at `pyinfra inventory.py verify.py -y`.", "Look at `pgha check`."),
-        ("`day2/rotate_certificates.py --data ca=replace`", "`pgha rotate ca replace`"),
-        ("(day2/restore_undo.py).", "(pgha restore --undo)."),
-        ("day2/restore_undo.py --data target=2026T14Z", "pgha restore --undo 2026T14Z"),
-        ("with day2/restore.py --data target='latest',", 'with pgha restore "latest",'),
-        ("Add --data fault=all, or one of a, b.", "Add all, or one of a, b."),
-        ("Leave out candidate= to promote", "Leave out the candidate to promote"),
-        ("without phases= and --limit", "without --phases and --limit"),
-        ("leave load= out, or use database=app", "leave --load out, or use database=app"),
-        ("node_1 and {'a_b': 1}", "node_1 and {'a_b': 1}"),
-    ],
-)  # fmt: skip
-def test_messages_name_the_commands_of_pgha(message: str, own: str) -> None:
-    assert in_own_terms(message) == own

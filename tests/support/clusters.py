@@ -12,7 +12,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 from pgha import sites
-from pgha.cluster import REQUIRED_GROUPS, Cluster
+from pgha.cluster import Cluster
+from pgha.hosts import REQUIRED_GROUPS
 from pgha.inventory.names import InventoryHost
 from pgha.inventory.validation import build_cluster
 from pgha.secrets import NAMES, Secrets, ca_rotation

@@ -1,4 +1,4 @@
-"""Run pyinfra's command line in processes that share its imports, which take longer than a run.
+"""Run `pyinfra` or `pgha` in processes that share its imports, which take longer than a run.
 
 This module is also the program of the server that imports them once and forks for each run.
 """
@@ -16,33 +16,41 @@ import sys
 import traceback
 from collections.abc import Mapping
 from functools import cache
+from importlib import import_module
+from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any, NoReturn
 
-from tests.support.clusters import ROOT
+from pgha import PROJECT
 
 TIMEOUT = 60
+PROGRAMS = {"pyinfra": "pyinfra_cli.main", "pgha": "pgha_cli.__main__"}
 
 
-def run(arguments: tuple[str, ...], environment: Mapping[str, str]) -> tuple[int, str, str]:
+def run(
+    arguments: tuple[str, ...],
+    environment: Mapping[str, str],
+    program: str = "pyinfra",
+    folder: Path = PROJECT,
+) -> tuple[int, str, str]:
     """Return the exit status of a run, and what it has printed on stdout and stderr."""
     with TemporaryFile("w+") as stdout, TemporaryFile("w+") as stderr:
-        server = _server()
+        server = _server(program)
         assert server.stdin is not None
         assert server.stdout is not None
         files = [f"/proc/{os.getpid()}/fd/{file.fileno()}" for file in (stdout, stderr)]
         job = {"arguments": arguments, "environment": dict(environment), "files": files}
-        server.stdin.write(json.dumps(job) + "\n")
+        server.stdin.write(json.dumps(job | {"folder": str(folder)}) + "\n")
         server.stdin.flush()
         code = int(server.stdout.readline())
         return code, stdout.read(), stderr.read()
 
 
 @cache
-def _server() -> subprocess.Popen[str]:
+def _server(program: str) -> subprocess.Popen[str]:
     return subprocess.Popen(
-        [sys.executable, "-m", "tests.support.command_line"],
-        cwd=ROOT, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        [sys.executable, "-m", "tests.support.command_line", program],
+        cwd=PROJECT, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
     )  # fmt: skip
 
 
@@ -55,17 +63,19 @@ def _serve() -> None:
         print(os.waitstatus_to_exitcode(status), flush=True)
 
 
-def _run(arguments: list[str], environment: dict[str, str], files: list[str]) -> NoReturn:
-    from pyinfra_cli.main import main
-
+def _run(
+    arguments: list[str], environment: dict[str, str], files: list[str], folder: str
+) -> NoReturn:
+    main = import_module(PROGRAMS[sys.argv[1]]).main
     signal.alarm(TIMEOUT)
+    os.chdir(folder)
     os.environ.clear()
     os.environ.update(environment)
     sys.path[:0] = filter(None, environment.get("PYTHONPATH", "").split(":"))
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     for number, path in enumerate(files, 1):
         os.dup2(os.open(path, os.O_WRONLY), number)
-    sys.argv = ["pyinfra", *arguments]
+    sys.argv = [sys.argv[1], *arguments]
     code: Any = 0
     try:
         main()
@@ -83,6 +93,9 @@ def _run(arguments: list[str], environment: dict[str, str], files: list[str]) ->
 
 
 if __name__ == "__main__":
-    import pyinfra_cli.main  # noqa: F401
+    from pgha import tasks
 
+    tasks.has_own_commands = sys.argv[1] == "pgha"
+    for module in ("pyinfra_cli.main", "pgha_cli.commands", "operations.procedures.upgrade.major"):
+        import_module(module)
     _serve()

@@ -44,6 +44,7 @@ from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.context import ctx_host, ctx_inventory, ctx_state
 from pyinfra_testing.util import get_command_string  # type: ignore[import-untyped]
 
+from facts import DOWN
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from operations import firewall
@@ -169,6 +170,8 @@ class FakeHost:
 class Unreachable(FakeHost):
     """A host that pyinfra cannot connect to."""
 
+    connector = SimpleNamespace()
+
     def get_fact(self, fact: type[FactBase[Any]], **arguments: Any) -> Any:
         raise ConnectError(f"no route to {self.name} for {fact.__name__}({arguments})")
 
@@ -255,7 +258,9 @@ def _arguments(
 def _fake_pyinfra(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> Iterator[None]:
     config = Config()
     config.DIFF = case.get("diff", False)
-    state = SimpleNamespace(is_executing=case.get("executing", True), config=config)
+    state = SimpleNamespace(
+        is_executing=case.get("executing", True), config=config, activated_hosts=[]
+    )
     with ExitStack() as patches:
         given = {ctx_state: state, ctx_host: here, ctx_inventory: _inventory(case, cluster, here)}
         for context, value in given.items():
@@ -264,6 +269,7 @@ def _fake_pyinfra(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> 
             context.set(value)
         patches.enter_context(patch.object(config_files, "read", _recording_wanted_files(here)))
         patches.enter_context(patch("pgha.secrets.scram.os.urandom", lambda size: b"s" * size))
+        patches.callback(DOWN.clear)
         firewall._untried().update(case.get("untried", []))
         logins._untried().update(case.get("untried", []))
         if "refused" in case:

@@ -2,10 +2,9 @@
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
-from tests.support.clusters import ROOT
+from tests.support import command_line
 
 
 class Home:
@@ -20,10 +19,8 @@ class Home:
             "PGHA_SECRETS_FILE": str(self.path / "secrets.yml"),
             "PYINFRA_FAKE_DELAY": "0", "PYINFRA_FAKE_DELAY_JITTER": "0",
         }  # fmt: skip
-        return subprocess.run(
-            [sys.executable, str(ROOT / "pgha_cli"), *arguments], cwd=self.path,
-            env=environment | variables, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-        )  # fmt: skip
+        done = command_line.run(arguments, environment | variables, "pgha", self.path)
+        return subprocess.CompletedProcess(arguments, *done)
 
     def refused(self, *arguments: str, **variables: str) -> str:
         """Return the error of a command, which has a hint and no traceback."""

@@ -76,6 +76,19 @@ def simulate(script: str, *arguments: str, secrets: Path, **state: Any) -> Run:
     return Run(*command_line.run((*given, *data(secrets_file=str(secrets))), environment))
 
 
+def simulate_pgha(*arguments: str, folder: Path, settings: dict[str, Any], **state: Any) -> Run:
+    """Run `pgha` in a folder with a secrets file. It logs the commands to the file `changes`."""
+    (folder / "inventory.py").write_text((ROOT / "tests/inventories/running.py").read_text())
+    (folder / "group_data").mkdir(exist_ok=True)
+    lines = (f"{name} = {value!r}\n" for name, value in settings.items())
+    (folder / "group_data" / "all.py").write_text("".join(lines))
+    environment = os.environ | ENVIRONMENT | {
+        "PGHA_SIMULATION": json.dumps({**state, "log": str(folder / "changes")}),
+        "PGHA_SUDO_PASSWORD": state.get("sudo_password", ""), "XDG_STATE_HOME": str(folder),
+    }  # fmt: skip
+    return Run(*command_line.run(("-c", str(folder), *arguments), environment, "pgha"))
+
+
 def refused(run: Run) -> str:
     """Return the error of a run that must be refused before its first operation, with a hint."""
     assert run.code != 0

@@ -5,9 +5,13 @@ facts get the output of tests/inventories/fake.py. Waits take no time, and no he
 """
 
 import json
+import os
 import re
+import sys
 import time
 from dataclasses import dataclass, field, replace
+from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import gevent
@@ -19,10 +23,11 @@ from facts.environment import HostEnvironment
 from facts.files import ComponentState, UnitState
 from facts.foreign import ForeignSoftware
 from facts.gate import Gate
-from facts.host import DataDirectory
+from facts.host import DataDirectory, HostIdentity
 from facts.sites import Sites
-from facts.together import Together
-from operations import checks, run
+from operations import checks, run, sessions
+from operations.procedures import drill
+from operations.procedures.importing import actions
 from operations.util import other_site
 from pgha.agents.site_guard import protocol
 from pgha.agents.site_guard.lag import Lag
@@ -30,16 +35,21 @@ from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.deploy.membership import ListedHost
 from pgha.deploy.record import Record
+from pgha.procedures.states import Work
 from pgha.procedures.upgrade import trial_report
 from pgha.procedures.upgrade.major import MajorPlan, UpgradeState
 from pgha.procedures.upgrade.minor import Update
 from pgha.safety import EtcdMember, PatroniMember
+from pgha_cli.commands import moving_in
 from tests.support import adoption, fact_values
 from tests.support.clusters import ADDRESSES
 
 PREFIX = "@fake/"
 NODES = ("node1", "node2", "node3")
 PLAN = MajorPlan(18, 19, f"{PREFIX}node2", f"{PREFIX}node3", "7", "2026-03-01 12:00:00 UTC")
+PROMPTED = "prompted_sudo_password"
+
+is_reading: list[str] = []
 
 
 @dataclass
@@ -53,6 +63,8 @@ class Simulation:
     + upgrade: by member, the state of its part in the major upgrade PLAN
     + versions: by member, that of its data if it is not 18
     + adoption: by host, the flags of an adoption; None for hosts that pgha has deployed
+    + leaving, imports, cas: the hosts of a removal, imported databases, and trusted CAs
+    + log: the file that gets a line for each command that changes a host
     + site: "follows" or "writes" with another site, "alone" if that is lost, "" without one
     """
 
@@ -65,6 +77,14 @@ class Simulation:
     versions: dict[str, int] = field(default_factory=dict)
     adoption: dict[str, list[str]] | None = None
     site: str = ""
+    leaving: list[str] = field(default_factory=list)
+    imports: list[str] = field(default_factory=list)
+    cas: int = 1
+    is_paused: bool = False
+    has_quorum: bool = True
+    was_restored: bool = False
+    sudo_password: str = ""
+    log: str = os.devnull
     # By host, what commands have done: replaced programs, and the steps of a restore.
     outdated: dict[str, list[str]] = field(default_factory=dict)
     plans: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -80,19 +100,34 @@ class Simulation:
         return [member for member in map(self._member, NODES) if member.state != "unreachable"]
 
     def PatroniViews(self, host: str, urls: list[str]) -> dict[str, Any]:
-        return dict.fromkeys(urls, {"members": self.PatroniCluster(host), "paused": False})  # noqa: RUF024
+        return dict.fromkeys(urls, {"members": self.PatroniCluster(host), "paused": self.is_paused})  # noqa: RUF024
 
     def _member(self, name: str) -> PatroniMember:
         member = PatroniMember(PREFIX + name, "quorum_standby", "streaming", 1, 0)
         member = replace(member, address=ADDRESSES[name], replayed=int(name[-1]))
+        member = replace(member, is_paused=self.is_paused)
         if name in (*self.down, *self.stopped):
             return PatroniMember(PREFIX + name, "replica", "unreachable")
         if name == self.primary:
             return replace(member, role="leader", state="running")
         return member if self.primary else replace(member, role="replica", state="running")
 
+    def Unfinished(self, host: str, **__: Any) -> Work:
+        is_adopting = "not-adopted" in (self.adoption or {}).get(host, ())
+        upgrade = self.MajorProgress(host)
+        return Work(self.plans.get(host, {}), upgrade, is_adopting, self.leaving, self.cas)
+
+    def OpenImports(self, _: str, **__: Any) -> list[str]:
+        return self.imports
+
+    def EtcdHasLeader(self, _: str, **__: Any) -> bool:
+        return self.has_quorum
+
+    def HaproxyChecks(self, _: str, **__: Any) -> dict[str, list[str]]:
+        return {PREFIX + name: ["L4TOUT" if name in self.down else "L7OK"] for name in NODES}
+
     def GateState(self, _: str, **__: Any) -> Gate:
-        reason = "no member is promoted: the last commit may be only on node2"
+        reason = "no member is promoted, so there is no primary"
         return Gate(True, "on" if self.primary else reason, [])
 
     def EtcdMembers(self, _: str, **__: Any) -> list[EtcdMember]:
@@ -137,16 +172,19 @@ class Simulation:
         version, managed = self.versions.get(host, 18), "" if self.adoption is not None else 1
         values = {"data": data, "version": version, "free": 9000, "managed": managed}
         lines = [f"{name}={value}" for name, value in values.items()]
-        return DataDirectory().process([*lines, "restoring=", "dynamic="])
+        return DataDirectory().process([*lines, "dynamic="])
 
     def RestoreProgress(self, host: str, data_dir: str, **__: Any) -> dict[str, Any]:
         state = "in production" if host == self.primary else "in archive recovery"
         paths = [data_dir, *self.moved.get(host, ())]
+        found = {path: {"system": "7", "state": state, "timeline": 1} for path in paths}
+        if self.was_restored:
+            old = "shut down" if host == "node2" else "shut down in recovery"
+            found[f"{data_dir}.before-20260201T000000Z"] = {**found[data_dir], "state": old}
         return {
             "plan": self.plans.get(host, {}), "mark": self.marks.get(host, ""),
             "patroni": "inactive" if host in self.stopped else "active", "free_mib": 9000,
-            "directories": dict.fromkeys(paths, {"system": "7", "state": state, "timeline": 1}),  # noqa: RUF024
-            "immovable": "",
+            "directories": found, "immovable": "",
         }  # fmt: skip
 
     def FilesAndUnits(self, host: str, units: list[str], **__: Any) -> ComponentState:
@@ -217,6 +255,7 @@ class Simulation:
 
     def run(self, host: str, command: str, stdin: str) -> None:
         """Change the state as a command would."""
+        self.note(host, command)
         self._restore(host, command, stdin)
         if request := re.search(r'/switchover"(?s:.*)candidate\W+fake/(\w+)', stdin):
             self.primary = request[1]
@@ -229,7 +268,7 @@ class Simulation:
         elif "--unit pgha-install-updates" in command:
             self.outdated[host] = ["patroni"] * ("patroni" in self.updates and host in NODES)
         elif "systemctl start pgha-upgrade" in command:
-            self.upgrade[host] = "waiting"
+            self.upgrade.setdefault(host, "waiting")
         elif "pgha-upgrade/pools" in command:
             self.upgrade = dict.fromkeys(NODES, "started") | {"node3": "kept"}
             self.versions, self.stopped = {"node1": 19, "node2": 19}, ["node3"]
@@ -240,9 +279,29 @@ class Simulation:
         elif "systemctl disable --now patroni" in command:
             self.stopped.append(host)
             self.primary = "" if host == self.primary else self.primary
+        elif "patroni/config.yml.pgha-new" in command and not self.primary:
+            self.primary = host  # the new configuration repairs it
         elif "systemctl enable --now patroni" in command:
             self.stopped = [name for name in self.stopped if name != host]
             self.primary = self.primary or host
+
+    def note(self, host: str, command: object) -> None:
+        with Path(self.log).open("a") as log:
+            log.write(f"{host}: {str(command)[-80:]!r}\n")
+
+    def ssh(self, name: str, command: str, *_: object) -> list[str]:
+        """Return a program that ends as a command over ssh would."""
+        host, status = name.removeprefix(PREFIX), 0
+        if host in self.down:
+            status = 255
+        elif "/leader" in command and host != self.primary:
+            status = 1
+        elif "sudo -n true" in command:
+            status = 77 * bool(self.sudo_password)
+        else:
+            self.note(host, command)
+        reads = f'read -r line; [ "$line" = "{self.sudo_password}" ] || exit 1;'
+        return ["sh", "-c", f"{reads * (bool(self.sudo_password) and not status)} exit {status}"]
 
     def _restore(self, host: str, command: str, stdin: str) -> None:
         if ".restore/plan.pgha-new" in command:
@@ -261,7 +320,11 @@ def install(description: str) -> None:
 
     def run_command(self: FakeConnector, command: Any, *more: Any, **options: Any) -> Any:
         name = self.host.name.removeprefix(PREFIX)
-        if self.host.executing_op_hash:
+        passwords = options.get("_sudo_password"), self.host.connector_data.get(PROMPTED)
+        assert not (simulation.sudo_password and options.get("_sudo")) or (
+            simulation.sudo_password in passwords
+        )
+        if self.host.executing_op_hash and name not in is_reading:
             simulation.run(name, str(command), str(options.get("_stdin") or ""))
         return execute(self, command, *more, **options)
 
@@ -277,6 +340,22 @@ def install(description: str) -> None:
     time.sleep, time.monotonic = sleep, lambda: now() + skipped[0]  # type: ignore[assignment]
     other_site.linked = _with_other_site  # type: ignore[assignment]
     checks.CHECKS = ()  # type: ignore[assignment]
+    _replace_sessions(simulation)
+
+
+def _replace_sessions(simulation: Simulation) -> None:
+    """Replace what talks to PostgreSQL itself. All that comes after the gate."""
+
+    def note(*_: object) -> Any:
+        simulation.note(simulation.primary, "SQL")
+        return 0
+
+    sessions._ssh = simulation.ssh  # type: ignore[assignment]
+    for name in ("begin", "show", "move_writes", "finish"):
+        setattr(actions, name, note)
+    drill._run_trials = lambda *_: note() or []
+    # After an adoption, `pgha` becomes a deploy.
+    vars(moving_in)["os"] = SimpleNamespace(execv=lambda *_: sys.exit(0))
 
 
 def _with_other_site(cluster: Cluster, _: object) -> Cluster:
@@ -291,10 +370,13 @@ def _answer_facts(simulation: Simulation) -> None:
         name = self.name.removeprefix(PREFIX)
         if name in simulation.down:
             raise ConnectError("no route to host")
-        if fact is Together:
-            return [get_fact(self, each, **given) for each, given in arguments["requests"]]
         if method := getattr(simulation, fact.__name__, None):
             return method(name, **{key: arguments[key] for key in arguments if key[0] != "_"})
-        return read(self, fact, **arguments)
+        is_reading.append(name)
+        try:
+            found = read(self, fact, **arguments)
+        finally:
+            is_reading.remove(name)
+        return found | {"sudo": ""} if fact is HostIdentity and simulation.sudo_password else found
 
     Host.get_fact = get_fact  # type: ignore[method-assign,assignment]

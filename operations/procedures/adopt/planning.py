@@ -4,7 +4,7 @@ from facts.foreign import Foreign
 from facts.old_host import HostBeforeAdoption
 from facts.patroni import PatroniStatus
 from operations import packages, preflight, run
-from operations.preflight import changes, data, environment, lock, other_software
+from operations.preflight import changes, data, environment, other_software
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.adopt.steps import Adoption, replaced_files
 from operations.secrets import secrets_are_new, secrets_to_deploy
@@ -16,10 +16,11 @@ from pgha import safety
 from pgha.cluster import Cluster, Node
 from pgha.deploy import record
 from pgha.errors import ClusterError
-from pgha.procedures.adopt import NOT_ADOPTED, OldHost, refusals
+from pgha.procedures.adopt import OldHost, refusals
 from pgha.procedures.adopt.difference import difference
 from pgha.secrets import Secrets
 from pgha.systems import versions
+from pgha.tasks import command
 from pgha.text import bullets
 from pgha.tls import CA_FILE
 
@@ -30,12 +31,11 @@ _checked = per_run(set[str])
 @report_errors()
 def check() -> tuple[Node, Secrets, Adoption]:
     """Return this host, the secrets, and its part in a new or interrupted adoption."""
-    node = preflight.node()
-    lock.take()
+    node = preflight.enter()
     hosts = _read_hosts(node.cluster)
     primary, old = _begun_on(hosts), hosts[node.name]
     if primary and "undoing" in hosts[primary]["flags"]:
-        raise ClusterError("an undo is unfinished", "Run day2/adopt_undo.py again first.")
+        raise ClusterError("an undo is unfinished", f"Run {command('adopt --undo')} again first.")
     requests = [changes.request(node), environment.request(node), other_software.request(node)]
     applied, setup, others = readable(read_together(requests), "the state")
     node = changes.add_hardware(node, readable(applied, "the record"))
@@ -46,7 +46,7 @@ def check() -> tuple[Node, Secrets, Adoption]:
     if own and (secrets_are_new() or not (primary or old["flags"])):
         raise ClusterError(
             f"{node.name} belongs to a cluster that pgha has deployed",
-            "Use deploy.py, in the folder with its secrets file.",
+            f"Use {command('deploy')}, in the folder with its secrets file.",
         )
     if primary:
         is_complete = not any("not-adopted" in each["flags"] for each in hosts.values())
@@ -64,10 +64,6 @@ def check() -> tuple[Node, Secrets, Adoption]:
 
 @once
 def _read_hosts(cluster: Cluster) -> dict[str, OldHost]:
-    if missing := {host.name for host in cluster.hosts} - {*run.active_hosts()}:
-        raise ClusterError(
-            f"{min(missing)} is not part of this run", "Leave out --limit and --exclude."
-        )
     hosts = {}
     for host in cluster.hosts:
         old = read(HostBeforeAdoption, on=host.name)
@@ -106,7 +102,7 @@ def _refuse_other_software(node: Node, old: OldHost, others: Foreign) -> None:
     listeners = {
         port: unit for port, unit in others["listeners"].items() if not unit or unit != old["unit"]
     }
-    remaining = [path for path in others["files"] if path not in (*replaced, NOT_ADOPTED)]
+    remaining = [path for path in others["files"] if path not in replaced]
     other_software.refuse(node, {**others, "listeners": listeners, "files": remaining})
     versions.refuse_old(node.name, node.platform, packages.versions(node, node.name))
     if node.is_postgres and not old["servers"]:
@@ -131,7 +127,9 @@ def _announce(cluster: Cluster, hosts: dict[str, OldHost], primary: str, has_beg
     for heading, items in difference(cluster, hosts, primary, server).items():
         lines += bullets(heading, items)
     if run.is_preview():
-        run.report("\n".join([*lines, "", "Nothing was changed. To adopt it, run day2/adopt.py."]))
+        run.report(
+            "\n".join([*lines, "", f"Nothing was changed. To adopt it, run {command('adopt')}."])
+        )
     else:
         require_confirmation(name, [*lines, ""])
 
@@ -139,8 +137,7 @@ def _announce(cluster: Cluster, hosts: dict[str, OldHost], primary: str, has_beg
 @report_errors()
 def check_undo() -> tuple[Node, Adoption]:
     """Return this host and its part, if the old primary has all commits."""
-    node = preflight.node()
-    lock.take()
+    node = preflight.enter()
     hosts = _read_hosts(node.cluster)
     primary = _begun_on(hosts)
     if not primary:
@@ -158,7 +155,7 @@ def _confirm_undo(cluster: Cluster, primary: str, old: OldHost) -> None:
         if leader is None or leader.name != primary:
             raise ClusterError(
                 f"cannot undo the adoption: {primary} was the primary before it, and is not now",
-                f"Run `day2/switchover.py --data candidate={primary}` first.",
+                f"Run `{command('switchover', candidate=primary)}` first.",
             )
     lines = [
         f"This stops cluster {cluster.general.name}, and starts the old services with their old"

@@ -17,8 +17,8 @@ DIFFERENT = 3  # as for `pgha drift`
 
 
 def primary_of(cluster: Cluster) -> Primary:
-    host = sessions.primary(cluster)
-    return Primary(cluster, Tools(host, sessions.platform(cluster, host).postgresql_bin))
+    node = sessions.primary()
+    return Primary(cluster, Tools(node.name, node.platform.postgresql_bin))
 
 
 def login(source: str) -> dict[str, str]:
@@ -42,14 +42,13 @@ def begin(
     database: str,
     is_dump: bool,
     preview: bool,
-    asks: bool,
 ) -> int:
     """Start an import, or continue the same one."""
     primary.lock(database)
     state = primary.imports().get(database)
     if state is None:
         move = Move(primary, State(primary.cluster.general.name, database, source, is_dump))
-        start.announce(move, preview, asks)
+        start.announce(move, preview)
         return 0 if preview else _copy(move)
     if preview or (address.label(source), is_dump) != (address.label(state.source), state.is_dump):
         raise ClusterError(
@@ -78,9 +77,7 @@ def show(primary: Primary, database: str | None) -> int:
     return 0 if status.show_status(move) else DIFFERENT
 
 
-def move_writes(
-    primary: Primary, database: str | None, to_cluster: bool, way_back: bool, asks: bool
-) -> int:
+def move_writes(primary: Primary, database: str | None, to_cluster: bool, way_back: bool) -> int:
     move = _take(primary, database)
     if move.state.is_dump or not primary.has_database(move.state.database):
         raise ClusterError("the copy is not complete yet", "Run `pgha import` to continue it.")
@@ -93,18 +90,18 @@ def move_writes(
             "Copy the database with pg_dump.",
         )
     else:
-        switch.switch(move, way_back, asks)
+        switch.switch(move, way_back)
     if to_cluster:
         back = "`pgha import --back` returns to the source. " if move.is_replicating else ""
         click.echo(f"{back}`pgha import --finish` ends the import.")
     return 0
 
 
-def finish(primary: Primary, database: str | None, keeps: bool, asks: bool) -> int:
+def finish(primary: Primary, database: str | None, keeps: bool) -> int:
     """End an import, and keep or drop the copy."""
     name = _find(primary, database).database
     primary.lock(name)
-    (end.finish if keeps else end.cancel)(Move(primary, _find(primary, name)), asks)
+    (end.finish if keeps else end.cancel)(Move(primary, _find(primary, name)))
     return 0
 
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from operations.procedures.importing import catalog, replication
 from operations.procedures.importing.catalog import Relation
 from operations.procedures.importing.move import Side
-from operations.procedures.importing.progress import step
+from operations.util.screen import step
 from pgha.sql import name_of
 from pgha.text import count, some
 

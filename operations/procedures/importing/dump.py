@@ -5,7 +5,7 @@ import click
 from operations.procedures.importing import catalog, comparison, settings, start
 from operations.procedures.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
 from operations.procedures.importing.move import Move
-from operations.procedures.importing.progress import show, step
+from operations.util.screen import show, step
 from pgha.errors import ClusterError
 from pgha.text import some
 

@@ -4,13 +4,13 @@ import click
 
 from operations.procedures.importing import fence, replication
 from operations.procedures.importing.move import END_FORMER, Move
-from operations.procedures.importing.progress import confirm, step
 from operations.procedures.importing.session import SessionError
+from operations.util.screen import confirm, step
 from pgha.errors import ClusterError
 from pgha.sql import name_of
 
 
-def finish(move: Move, asks: bool) -> None:
+def finish(move: Move) -> None:
     """Keep the database in the cluster, and give up the way back."""
     state, cluster = move.state, move.copy
     if not state.is_switched:
@@ -18,9 +18,8 @@ def finish(move: Move, asks: bool) -> None:
             "cannot finish the import: the source still has the writes",
             "Run `pgha import --switch` first. --cancel ends the import and drops the copy.",
         )
-    has_source = _has_source(move, asks)
-    if asks:
-        confirm("The source receives no more changes, so there is no way back afterwards")
+    has_source = _has_source(move)
+    confirm("The source receives no more changes, so there is no way back afterwards")
     state.has_way_back = False
     move.primary.save(state)
     replication.unsubscribe(cluster)
@@ -40,7 +39,7 @@ def finish(move: Move, asks: bool) -> None:
         click.echo("The source stays read-only by default (default_transaction_read_only).")
 
 
-def cancel(move: Move, asks: bool) -> None:
+def cancel(move: Move) -> None:
     """Leave the source as it was, and drop the copy."""
     state, cluster = move.state, move.copy
     if state.is_switched:
@@ -48,9 +47,8 @@ def cancel(move: Move, asks: bool) -> None:
             "cannot cancel the import: the cluster has the writes",
             "Run `pgha import --back` first. --finish ends the import and keeps the database.",
         )
-    has_source = not state.is_dump and _has_source(move, asks)
-    if asks:
-        confirm(f"This drops the database {state.database} in the cluster")
+    has_source = not state.is_dump and _has_source(move)
+    confirm(f"This drops the database {state.database} in the cluster")
     state.is_canceled = True
     move.primary.save(state)
     if has_source:
@@ -71,7 +69,7 @@ def cancel(move: Move, asks: bool) -> None:
         click.echo("The settings name this database: `pgha deploy` creates it again, empty.")
 
 
-def _has_source(move: Move, asks: bool) -> bool:
+def _has_source(move: Move) -> bool:
     """Return whether the source answers. It may have been deleted, so the user can do without."""
     try:
         move.source.session.run(END_FORMER.format(move.state.name))
@@ -80,8 +78,7 @@ def _has_source(move: Move, asks: bool) -> bool:
             f"Could not connect to {error.problem}\nIf it still exists, it keeps {move.state.name},"
             ' whose slot can fill its disk: see "Clean up by hand" in docs/moving-in.md.'
         )
-        if asks:
-            confirm("Only the cluster is cleaned up")
+        confirm("Only the cluster is cleaned up")
         return False
     return True
 

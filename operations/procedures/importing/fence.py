@@ -13,7 +13,7 @@ import time
 from operations.procedures.importing import catalog
 from operations.procedures.importing.catalog import Relation
 from operations.procedures.importing.move import Side
-from operations.procedures.importing.progress import wait
+from operations.util.wait import within
 from pgha.errors import ClusterError
 from pgha.sql import name_of
 from pgha.text import some
@@ -79,9 +79,9 @@ def close(side: Side) -> None:
     def writers() -> list[str]:
         return [row["name"] for row in side.session.rows(query) if row in before]
 
-    wait(lambda: not writers(), COMMIT_SECONDS)
+    within(lambda: not writers(), COMMIT_SECONDS)
     side.session.run(END_SESSIONS.format(side.name))
-    if not wait(lambda: not writers(), END_SECONDS):
+    if not within(lambda: not writers(), END_SECONDS):
         raise ClusterError(
             f"could not stop the writes in {side}: {some(writers())} did not end",
             "Wait until it has ended. To end sessions of other roles, the user of the import needs"

@@ -5,6 +5,7 @@ import secrets
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
 
+from facts.unfinished import IMPORTS
 from operations.postgresql import LOG_NOTHING
 from operations.procedures.importing import address
 from operations.procedures.importing.session import LOCK_TIMEOUT, Session, SessionError, Tools
@@ -14,7 +15,7 @@ from pgha.sql import SHARED, literal
 
 PREFIX = "pgha_import_"
 # In the database postgres, so that the state survives a failover together with the data.
-TABLE = "pgha_import.imports"
+TABLE = IMPORTS
 CREATE_TABLE = f"""
 BEGIN; SELECT pg_advisory_xact_lock(hashtext('{TABLE}'));
 CREATE SCHEMA IF NOT EXISTS pgha_import;

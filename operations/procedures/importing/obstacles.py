@@ -5,12 +5,11 @@ from dataclasses import dataclass
 
 from operations.procedures.importing import locales
 from operations.procedures.importing.catalog import Locale, Relation, Role, Server
-from operations.procedures.importing.progress import size
 from pgha.errors import ClusterError
 from pgha.settings.databases import RESERVED_ROLES
 from pgha.sql import name_of
 from pgha.systems.extensions import KNOWN
-from pgha.text import count, some
+from pgha.text import count, size, some
 
 # One for the changes, and one for each of the two tables that PostgreSQL copies at a time.
 NEEDED_SLOTS = 3

@@ -5,8 +5,8 @@ from collections.abc import Mapping
 
 from operations.procedures.importing import address, catalog, obstacles
 from operations.procedures.importing.move import Side
-from operations.procedures.importing.progress import wait
 from operations.procedures.importing.session import Session
+from operations.util.wait import within
 from pgha.errors import ClusterError
 from pgha.sql import literal
 
@@ -56,7 +56,7 @@ def drop_slot(side: Side) -> None:
         side.session.run(f"SELECT pg_drop_replication_slot(slot_name) {own} AND NOT active")
         return not side.session.value(f"SELECT true {own}")
 
-    if not wait(is_dropped, RELEASED_SECONDS):
+    if not within(is_dropped, RELEASED_SECONDS):
         raise ClusterError(
             f"could not drop the replication slot {side.name} in {side}: it is in use",
             "End its process (active_pid in pg_replication_slots), and run the same command again.",
@@ -138,4 +138,4 @@ def has_applied(side: Side, position: str) -> bool:
 def catch_up(writer: Side, follower: Side, seconds: float) -> bool:
     """Return whether the follower has applied all commits until now in time."""
     position = mark(writer.session)
-    return wait(lambda: has_applied(follower, position), seconds)
+    return within(lambda: has_applied(follower, position), seconds)

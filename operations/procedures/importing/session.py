@@ -73,11 +73,8 @@ class Tools:
     def start(self, script: str, password: str = "") -> "subprocess.Popen[bytes]":
         """Start a script as the user postgres. The password is the first line of its stdin."""
         start = f"{USUAL}; IFS= read -r PGPASSWORD; export PGPASSWORD LC_ALL=C; set -o pipefail"
-        command = sessions.as_postgres("bash", "-c", f"{start}; {script}")
-        pipe = subprocess.PIPE
-        process = subprocess.Popen(
-            sessions.ssh(self.host, command), stdin=pipe, stdout=pipe, stderr=pipe
-        )
+        words, pipe = ("bash", "-c", f"{start}; {script}"), subprocess.PIPE
+        process = sessions.start(self.host, words, stdout=pipe, stderr=pipe)
         _write(process, password)
         return process
 

@@ -8,12 +8,12 @@ import click
 from operations.procedures.importing import address, catalog, fence, locales, obstacles, roles
 from operations.procedures.importing.move import Move
 from operations.procedures.importing.obstacles import Survey
-from operations.procedures.importing.progress import confirm, show, size, step
 from operations.procedures.importing.session import SessionError
+from operations.util.screen import confirm, show, step
 from pgha.errors import ClusterError
 from pgha.settings.databases import RESERVED_DATABASES, RESERVED_ROLES
 from pgha.sql import literal, name_of
-from pgha.text import count
+from pgha.text import count, size
 
 OLDEST = 12
 # The cluster accepts no MD5 passwords.
@@ -31,7 +31,7 @@ s/ SET \(pg_attver=[0-9]+\);$/ RESET (pg_attver);/
 """
 
 
-def announce(move: Move, is_preview: bool, asks: bool) -> None:
+def announce(move: Move, is_preview: bool) -> None:
     """Print what a new import copies, and record it if nothing is in its way."""
     state = move.state
     survey = _survey(move)
@@ -54,8 +54,7 @@ def announce(move: Move, is_preview: bool, asks: bool) -> None:
     if is_preview:
         click.echo("Nothing prevents this import.")
         return
-    if asks:
-        confirm("This reads the whole source, whose applications keep running")
+    confirm("This reads the whole source, whose applications keep running")
     state.new_roles = [r["name"] for r in survey.roles if r["name"] not in survey.cluster["roles"]]
     move.primary.save(state)
 

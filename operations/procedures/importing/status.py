@@ -14,8 +14,8 @@ from operations.procedures.importing import (
 )
 from operations.procedures.importing.comparison import LAG_SECONDS, Comparison
 from operations.procedures.importing.move import Move
-from operations.procedures.importing.progress import show, size
-from pgha.text import some
+from operations.util.screen import show
+from pgha.text import size, some
 
 
 def show_status(move: Move) -> bool:

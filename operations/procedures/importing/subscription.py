@@ -1,6 +1,7 @@
 """Import a database by logical replication, until the copy follows the source."""
 
 import re
+import subprocess
 import time
 
 import click
@@ -16,9 +17,10 @@ from operations.procedures.importing import (
     switch,
 )
 from operations.procedures.importing.move import Move
-from operations.procedures.importing.progress import size, step
+from operations.util.screen import step
 from pgha.errors import ClusterError
 from pgha.sql import literal
+from pgha.text import size
 
 # A subscription retries after an error. This many of them show that it will not recover by itself.
 MOST_ERRORS = 5
@@ -109,7 +111,8 @@ def _wait_until_copied(move: Move) -> None:
 
 def last_error(move: Move) -> str:
     """Return the last error of the subscription in the cluster, which is only in the log."""
-    command = "sudo journalctl -q -o cat -u patroni --since -2min -n 2000"
-    log = sessions.output(move.primary.tools.host, command)
+    words = "journalctl -q -o cat -u patroni --since -2min -n 2000".split()  # noqa: SIM905
+    process = sessions.start(move.primary.tools.host, words, "root", stdout=subprocess.PIPE)
+    log = process.communicate()[0].decode(errors="replace")
     workers = {pid for pid, name in WORKER.findall(log) if name == move.state.name}
     return next((text for pid, text in reversed(ERROR.findall(log)) if pid in workers), "")

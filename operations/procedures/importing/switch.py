@@ -21,8 +21,8 @@ from operations.procedures.importing import (
 )
 from operations.procedures.importing.comparison import Comparison, Result
 from operations.procedures.importing.move import END_FORMER, Move, Side
-from operations.procedures.importing.progress import confirm, show, step
 from operations.procedures.importing.session import SessionError
+from operations.util.screen import confirm, show, step
 from pgha.errors import ClusterError
 from pgha.secrets.scram import verifier
 from pgha.settings.databases import RESERVED_ROLES
@@ -46,7 +46,7 @@ def settle(move: Move) -> None:
     replication.unpublish(move.follower)
 
 
-def switch(move: Move, way_back: bool, asks: bool) -> None:
+def switch(move: Move, way_back: bool) -> None:
     """Move the writes to the follower.
 
     + way_back: the old side receives the changes afterwards
@@ -59,8 +59,7 @@ def switch(move: Move, way_back: bool, asks: bool) -> None:
     lost = obstacles.not_replicated(server, catalog.relations(old.session))
     show(f"Not copied to {new}:", lost)
     show("Roles that cannot log in to the cluster:", _without_password(move))
-    if asks:
-        confirm(f"Writes stop for some seconds, sessions end, and {old} stays read-only")
+    confirm(f"Writes stop for some seconds, sessions end, and {old} stays read-only")
     both = Comparison(old, new)
     try:
         results = _prepare(move, both, way_back)

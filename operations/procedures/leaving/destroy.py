@@ -6,7 +6,6 @@ from pyinfra.api import StringCommand
 from facts.lock import FILE as LOCK
 from operations import Commands, operation, preflight, run, status
 from operations.pgbackrest import repositories
-from operations.preflight import lock
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.leaving import backups, services, software, traces, uninstall
 from operations.procedures.leaving.traces import PARTS
@@ -15,6 +14,7 @@ from operations.util.errors import report_errors
 from operations.util.run_state import once, per_run
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.tasks import command
 from pgha.text import listed
 
 _data = per_run(dict[str, list[str]])
@@ -24,11 +24,9 @@ _data = per_run(dict[str, list[str]])
 @report_errors()
 def check() -> Node:
     """Return this host, or refuse to touch one that does not belong to this cluster."""
-    node = preflight.node()
+    node = preflight.enter()
     _refuse_excluded(node.cluster)
-    is_installed = uninstall.is_installed(node)
-    lock.take()
-    if is_installed:
+    if uninstall.is_installed(node):
         _data()[node.name] = services.data_directories(node, PARTS)
     return node
 
@@ -42,7 +40,7 @@ def _refuse_excluded(cluster: Cluster) -> None:
         if excluded.connected:
             raise ClusterError(
                 f"cannot destroy the cluster without {name}, which is reachable",
-                "Exclude only lost hosts. To remove single hosts, run day2/remove.py.",
+                f"Exclude only lost hosts. To remove single hosts, run {command('remove')}.",
             )
 
 
@@ -92,7 +90,7 @@ def confirm(cluster: Cluster) -> None:
     lines = ["", f"This destroys cluster {cluster.general.name}"]
     for member in cluster.hosts:
         if member.name in _excluded(cluster):
-            fate = "is excluded, and stays as it is"
+            fate = "is not part of this run, and stays as it is"
         elif member.name in _data():
             fate = "loses " + listed([*_data()[member.name], "the cluster's software"])
         else:
@@ -141,4 +139,6 @@ def finish(node: Node) -> Commands:
         run.report(f"Keep {secrets_source().name}: the backups cannot be read without it.")
     if excluded := _excluded(cluster):
         run.report(f"Not changed: {listed(excluded)}. Run this again if they return.")
+    if any(name not in run.command_line["exclude"] for name in excluded):
+        run.exit_with(1)
     run.report(f"Cluster {cluster.general.name} is destroyed.")

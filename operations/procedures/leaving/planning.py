@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from facts.membership import ConfiguredHosts
 from facts.patroni import PatroniStatus, PatroniViews
 from operations import run
-from operations.preflight import lock, membership
+from operations.preflight import membership
 from operations.procedures.leaving import connections
 from operations.procedures.leaving.traces import PARTS
 from operations.util.reading import read
@@ -16,6 +16,7 @@ from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.inventory import removal
 from pgha.safety import EtcdMember, PatroniMember
+from pgha.tasks import command
 
 
 @dataclass(frozen=True)
@@ -78,7 +79,6 @@ class Plan:
 def make(node: Node) -> Plan:
     """Return the plan of this run; raises ClusterError if the hosts cannot leave safely."""
     cluster, active = node.cluster, run.active_hosts()
-    lock.take([host for host in connections.leaving() if host.is_etcd and host.name in active])
     departures = _departures(node)
     configured = {
         (member.group, member.name)
@@ -126,18 +126,14 @@ def _departures(node: Node) -> tuple[Departure, ...]:
 
 
 def _views(cluster: Cluster) -> list[PatroniMember]:
-    """Return the members that Patroni lists; raises ClusterError if it is paused."""
+    """Return the members that Patroni lists."""
     for source in (host.name for host in cluster.postgres_members):
         views = read(PatroniViews, source, fresh=True, urls=[*cluster.rest_urls.values()]) or {}
         for view in filter(None, views.values()):
-            if view["paused"]:
-                raise ClusterError(
-                    "cannot remove a host while Patroni is paused", "Run `patronictl resume` first."
-                )
             return view["members"]
     raise ClusterError(
         "cannot remove a host: Patroni answers on none of the database hosts that stay",
-        "Look at verify.py. If these hosts are new, deploy them first.",
+        f"Look at {command('check')}. If these hosts are new, deploy them first.",
     )
 
 

@@ -29,8 +29,7 @@ _data = per_run(dict[str, list[str]])
 def check() -> tuple[Node, Secrets, Plan]:
     """Return this host, the secrets and the plan, or refuse a removal that could do harm."""
     secrets = require_secrets("the hosts that stay need their passwords")
-    hosts = (*run.cluster().hosts, *connections.leaving())
-    node = preflight.identify(next(each for each in hosts if each.name == host.name))
+    node = preflight.enter(leaving=connections.leaving())
     plan = planning.make(node)
     departure = plan.departure(node.name)
     if departure and uninstall.is_installed(node):
@@ -96,6 +95,14 @@ def finish(node: Node, plan: Plan) -> None:
         edit_inventory(plan)
     run.barrier("finish")
     if plan.stays(node.name):
+        forget_hosts()
+
+
+def end_abandoned(node: Node) -> None:
+    """Forget an interrupted removal, if this deploy has added all its hosts again."""
+    work = preflight.survey().work.get(node.name)
+    is_whole = run.task().name == "deploy" and run.options().phases is None
+    if work and work.leaving and is_whole and {*work.leaving} <= {*run.active_hosts()}:
         forget_hosts()
 
 

@@ -28,7 +28,7 @@ def deploy(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
 
 def cancel(node: Node, secrets: Secrets) -> None:
     """Cancel a restore that has not stopped the primary yet."""
-    if node.is_postgres:
+    if run.is_member(node):
         undo.cancel(node=node)
         patroni.members.wait_healthy(node=node)
     run.barrier("check the cluster")
@@ -42,28 +42,28 @@ def _recover(node: Node, plan: RestorePlan) -> None:
     data already, and needs nothing from the archive.
     """
     run.barrier("restore, while the cluster runs")
-    if node.is_postgres:
+    if run.is_member(node):
         recover.write_plan(node=node, plan=plan)
     if node.is_repository and not plan.is_undo:
         recover.flush_wal(
             node=node, repository=plan.repository, is_same_database=not plan.replaces_database
         )
     run.barrier("recover to the target")
-    if node.is_postgres and not plan.is_undo:
+    if run.is_member(node) and not plan.is_undo:
         recover.recover_to_target(node=node, plan=plan)
 
 
 def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     """Stop every member, then start the restored database as the primary."""
     run.barrier("stop the cluster")
-    if node.is_postgres:
+    if run.is_member(node):
         members.stop(node=node, plan=plan, role="replicas")
         members.stop(node=node, plan=plan, role="primary")
     run.barrier("every member is stopped")
     if node.is_etcd:
         members.clear_dcs(node=node, plan=plan)
     run.barrier("start the restored database")
-    if node.is_postgres:
+    if run.is_member(node):
         recover.promote(node=node, plan=plan)
         members.swap_data(node=node, plan=plan)
         finish.wait_for_primary(node=node, plan=plan)
@@ -81,7 +81,7 @@ def _recreate_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
         finish.upgrade_stanza(node=node, plan=plan)
         finish.take_full_backup(node=node, plan=plan)
     run.barrier("re-create the replicas")
-    if node.is_postgres:
+    if run.is_member(node):
         members.rebuild_replicas(node=node, plan=plan)
         patroni.members.wait_healthy(node=node)
         databases.apply(node=node, secrets=secrets, drop=False)
@@ -101,7 +101,7 @@ def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     run.barrier("finish")
     if node.is_repository:
         finish.start_missed_checks(node=node)
-    if node.is_postgres and node.name != plan.host:
+    if run.is_member(node) and node.name != plan.host:
         finish.finish(node=node, plan=plan)
     run.barrier("print the result")
     if node.name == plan.host:

@@ -32,6 +32,7 @@ from operations.util.wait import retry
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.safety import leader
+from pgha.tasks import command
 from pgha.text import fields
 
 
@@ -150,12 +151,13 @@ def report(node: Node, plan: RestorePlan) -> list[str]:
     ]
     if keepers:
         rows.append(("old data", f"{old_data} on {', '.join(keepers)}, until you remove it"))
-        rows.append(("to undo", f"day2/restore_undo.py --data target={plan.stamp}"))
+        rows.append(("to undo", f"{command('restore --undo', target=plan.stamp)}"))
     target = "" if plan.is_undo else f" to {plan.target}"
     return [
         "",
         f"{plan.title(cluster)}{target} is done",
         *fields((name, value) for name, value in rows if value),
-        "  The health checks follow. If one fails, fix the cause and run verify.py. Do not run",
+        f"  The health checks follow. If one fails, fix the cause and run {command('check')}. Do"
+        " not run",
         "  this again: another restore would lose all changes since this one.",
     ]

@@ -11,9 +11,10 @@ from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from pyinfra import host, inventory
+from pyinfra import host
 
 from facts.restore import RestoreProgress, RestoreState
+from operations import run
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -115,27 +116,9 @@ def progress_of(name: str, node: Node) -> RestoreState:
 
 
 def all_progress(node: Node) -> dict[str, RestoreState]:
-    """Return how far a restore is on each database host.
-
-    Raises ClusterError if a host that a restore needs is not part of this run. A database host that
-    is left out would keep its old data, and could become the primary with it.
-    """
-    cluster = node.cluster
-    active = {member.name for member in inventory.get_active_hosts()}
-    for member in (*cluster.postgres_members, cluster.repository):
-        if member.name not in active:
-            raise ClusterError(
-                f"{member.name} is not part of this run, but a restore needs every database host"
-                " and the repository host",
-                "Run again without --limit and --exclude. If the host is lost"
-                " permanently, replace it first.",
-            )
-    if not any(member.name in active for member in cluster.etcd_members):
-        raise ClusterError(
-            "no etcd member is part of this run, but a restore changes the cluster state in etcd",
-            "Run again without --limit and --exclude.",
-        )
-    return {member.name: progress_of(member.name, node) for member in cluster.postgres_members}
+    """Return how far a restore is on each database host."""
+    names = (member.name for member in node.cluster.postgres_members)
+    return {name: progress_of(name, node) for name in names if name not in run.absent}
 
 
 def unfinished_plan(hosts: Mapping[str, RestoreState]) -> RestorePlan | None:

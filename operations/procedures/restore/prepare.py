@@ -5,13 +5,13 @@ unchanged.
 """
 
 from collections.abc import Callable, Mapping
+from dataclasses import asdict
 from datetime import UTC, datetime
 
-from facts.etcd import EtcdHealth
-from facts.patroni import PatroniConfig, PatroniStatus
+from facts.patroni import PatroniStatus
 from facts.restorable import Restorable, RestorableBackups
 from facts.restore import RestoreState
-from operations import run
+from operations import preflight, run
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.restore.plan import (
     RestorePlan,
@@ -32,6 +32,7 @@ from operations.util.reading import read
 from operations.util.run_state import once
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.procedures import states
 from pgha.procedures.restore.pitr import (
     RESTORE_BY_HAND,
     RecoveryPath,
@@ -42,12 +43,17 @@ from pgha.procedures.restore.pitr import (
 from pgha.procedures.restore.targets import TARGET_HINT, parse_target
 from pgha.safety import leader
 from pgha.settings.repositories import MAIN
+from pgha.tasks import State
 from pgha.text import fields
 
 # Why a data directory cannot be moved aside, by `RestoreState.immovable`.
 IMMOVABLE = {
     "mount": "is a mount point or a link, which cannot be renamed",
     "tablespace": "has tablespaces, which would be overwritten",
+}
+NOTES = {
+    State.WAY_BACK: "that member stays as it is",
+    State.IMPORT: "it cannot continue afterwards, so end it and import again",
 }
 
 
@@ -80,11 +86,15 @@ def confirm_plan(
 
     + make_plan: returns the plan and its summary; may raise ClusterError
     """
+    found = preflight.survey()
+    # Its data is of the old version, and its Patroni stays stopped.
+    run.absent.update(name for name, work in found.work.items() if work.upgrade.state == "finished")
     hosts = all_progress(node)
-    _refuse_paused(node.cluster)
     plan, summary = make_plan(hosts)
     if plan.host:  # "" if an undo only cancels a restore: it stops no member
         _refuse_without_quorum(node.cluster)
+        notes = (f"{f.problem}; {NOTES[f.state]}" for f in found.findings if f.state in NOTES)
+        summary += fields(("note", note) for note in notes)
     require_confirmation(node.cluster.general.name, ["", *summary])
     return plan
 
@@ -94,39 +104,16 @@ def _continue_plan(
 ) -> tuple[RestorePlan, list[str]]:
     if plan.target == target:
         return plan, [f"{plan.title(cluster)} to {target} continues (begun {plan.stamp})"]
-    if plan.is_undo:
-        raise ClusterError(
-            f"an undo was begun {plan.stamp} and is not finished",
-            "Run day2/restore_undo.py to continue it.",
-        )
-    raise ClusterError(
-        f"a restore to {plan.target} was begun {plan.stamp} and is not finished",
-        f"Continue it with --data target='{plan.target}', or cancel it with day2/restore_undo.py.",
-    )
-
-
-def _refuse_paused(cluster: Cluster) -> None:
-    for member in cluster.postgres_members:  # a stopped Patroni does not answer
-        config = read(PatroniConfig, on=member.name, url=cluster.rest_url(member))
-        if config is not None and config.get("pause"):
-            raise ClusterError(
-                "Patroni is paused and would not start the restored database",
-                "Run `patronictl resume` first.",
-            )
+    found = states.of_restore(asdict(plan))
+    raise ClusterError(found.problem, found.hint)
 
 
 def _refuse_without_quorum(cluster: Cluster) -> None:
     """Refuse to stop members while etcd has no quorum: none of them could become primary again."""
-    active = run.active_hosts()
-    for member in cluster.etcd_members:
-        if member.name in active:
-            health = read(EtcdHealth, on=member.name, endpoints=cluster.etcd_endpoints)
-            if any((health or {}).values()):  # a member is healthy only with a quorum
-                return
-    raise ClusterError(
-        "etcd has no quorum, and Patroni could not start a primary without it",
-        'Run verify.py to see why. See "etcd has lost its quorum" in docs/etcd.md.',
-    )
+    has_etcd = any(member.name in run.active_hosts() for member in cluster.etcd_members)
+    if not has_etcd or State.NO_QUORUM in preflight.survey().present:
+        found = states.without_quorum()
+        raise ClusterError(f"{found.problem} on the hosts of this run", found.hint)
 
 
 # --- a new restore ----------------------------------------------------------------------------

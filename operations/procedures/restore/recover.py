@@ -30,6 +30,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.postgres import patroni_config
 from pgha.procedures.restore.targets import Target, parse_target
+from pgha.tasks import command
 
 ARCHIVED_SECONDS = 120.0
 SCRIPT = "/usr/local/sbin/pgha-restore"
@@ -93,7 +94,7 @@ def flush_wal(node: Node, repository: int = 1, is_same_database: bool = True) ->
                 read(ArchivedSegment, stanza=stanza, segment=segment, repository=repository)
             ),
             ARCHIVED_SECONDS,
-            "Run verify.py to see why archiving fails.",
+            f"Run {command('check')} to see why archiving fails.",
         )
     host.noop("all WAL is archived" if segment else "no primary answers")
 

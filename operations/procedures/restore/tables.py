@@ -24,6 +24,7 @@ from pgha.procedures.restore.targets import TARGET_HINT, parse_target
 from pgha.procedures.upgrade.major import at_version
 from pgha.secrets import Secrets
 from pgha.settings.repositories import MAIN
+from pgha.tasks import option
 from pgha.text import fields
 from pgha.tls import CA_FILE
 
@@ -109,7 +110,7 @@ def _require_names(database: str, tables: tuple[str, ...]) -> None:
             raise ClusterError(
                 f"cannot restore a table named {name!r}",
                 "Use names such as tables=public.orders,items. For names with capitals or special"
-                " characters, leave tables= out and dump the whole database.",
+                " characters, name no tables, and dump the whole database.",
             )
     if not DATABASE.fullmatch(database):
         raise ClusterError(
@@ -122,14 +123,14 @@ def _require_loadable(cluster: Cluster, database: str, tables: tuple[str, ...]) 
     if not tables:
         raise ClusterError(
             "cannot load a whole database beside the live one",
-            "Add tables=, or leave load= out and load the dump into a new database.",
+            f"Name tables, or leave {option('load')} out and load the dump into a new database.",
         )
     owner = cluster.databases[database].owner if database in cluster.databases else None
     if owner not in cluster.password_roles:
         raise ClusterError(
             f"cannot load tables into {database}: postgresql_databases has no database of that"
             " name whose owner can log in",
-            "Leave load= out, and load the dump with pg_restore.",
+            f"Leave {option('load')} out, and load the dump with pg_restore.",
         )
 
 

@@ -24,6 +24,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.safety import leader
 from pgha.settings.repositories import MAIN
+from pgha.tasks import command
 from pgha.text import fields
 
 # What pg_controldata prints after the clean shutdown of a primary. For a replica, it prints "shut
@@ -140,7 +141,7 @@ def _find_old_data(
         raise ClusterError(
             f"the restore to {unfinished.target} is incomplete: {in_place[0]} still has its old"
             " data in place",
-            f"Complete it with day2/restore.py --data target='{unfinished.target}', then undo it.",
+            f"Complete it with {command('restore', target=unfinished.target)}, then undo it.",
         )
     return old_data
 
@@ -156,9 +157,8 @@ def _select_old_data(prefix: str, target: str, paths: Iterable[str]) -> str:
         raise ClusterError(f"no host has a {prefix}*", "There is no restore to undo.")
     if target not in targets:
         problem = f"no host has {prefix}{target}" if target else "no restore is unfinished"
-        raise ClusterError(
-            problem, f"To undo a finished restore, add --data target={' or '.join(targets)}."
-        )
+        commands = " or ".join(command("restore --undo", target=each) for each in targets)
+        raise ClusterError(problem, f"To undo a finished restore, run {commands}.")
     return f"{prefix}{target}"
 
 

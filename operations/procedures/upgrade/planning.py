@@ -5,17 +5,21 @@ from dataclasses import replace
 
 from facts.host import HostIdentity
 from facts.services import OutdatedServices
-from operations import packages, run
+from operations import packages, preflight, run
 from operations.packages import updates
 from operations.procedures.upgrade.readiness import require_ready
+from operations.util import connection
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read
 from operations.util.run_state import once
-from operations.util.screen import confirm
+from operations.util.screen import ask, confirm, tell
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.hosts import Host
 from pgha.procedures.upgrade import minor
 from pgha.procedures.upgrade.minor import HostStep, Pending
+from pgha.safety import without_copy, would_lose_quorum
+from pgha.text import listed
 
 
 @report_errors()
@@ -32,7 +36,7 @@ _require_ready = once(require_ready)
 @once
 def _plan_upgrade(node: Node, primary: str) -> list[HostStep]:
     cluster, reboot = node.cluster, run.options().reboot is not None
-    nodes = [replace(node, host=member) for member in cluster.hosts]
+    nodes = [replace(node, host=member) for member in _active(cluster.hosts)]
     found = {each.name: updates.find(each) for each in nodes}
     pending = {
         name: Pending(own, system, [*readable(read(OutdatedServices, on=name), "the services")])
@@ -61,14 +65,43 @@ def plan_reboot(node: Node) -> list[HostStep]:
     if name not in names:
         problem = f"there is no host {name}" if name else "reboot_host is missing"
         raise ClusterError(problem, f"Hosts are {', '.join(names)}.")
+    if name not in run.active_hosts():
+        raise ClusterError(f"cannot reboot {name}, which does not answer", "Use its console.")
+    members = preflight.survey().members
+    run.absent.update(member.name for member in members if member.state == "unreachable")
     primary = require_ready(node, f"reboot {name}")
+    _warn(cluster, name)
     steps = [minor.with_switchover(cluster, HostStep(name, reboots=True), primary)]
     _announce(cluster, [f"Reboot of {name} in cluster {cluster.general.name}"], steps)
     return steps
 
 
+def _warn(cluster: Cluster, name: str) -> None:
+    """Say what the cluster lacks while a host reboots. If others are down, a person must agree."""
+    voters = [each.name for each in cluster.etcd_members]
+    healthy = [each for each in voters if each not in connection.down()]
+    warnings = [without_copy(preflight.survey().members, name, cluster.general.durability)]
+    if name in voters and would_lose_quorum(len(voters), len(healthy)):
+        warnings.append(f"Without {name}, etcd has no quorum, and writes may stop")
+    text, down = ". ".join(filter(None, warnings)), sorted(run.absent | {*voters} - {*healthy})
+    if text and down and not run.is_preview():
+        if ask(f"{listed(down)} is down. {text}. Continue? [y/N]").lower() not in ("y", "yes"):
+            raise ClusterError(
+                f"cannot reboot {name} while {listed(down)} is down. {text}",
+                "Repair that first, or confirm this at a terminal. -y is not enough.",
+            )
+    elif text:
+        tell(f"Warning: {text}.")
+
+
+def _active(hosts: Sequence[Host]) -> list[Host]:
+    return [each for each in hosts if each.name in run.active_hosts()]
+
+
 def _with_virtual_ip(cluster: Cluster) -> list[str]:
-    identities = {p.name: read(HostIdentity, on=p.name, _sudo=False) for p in cluster.haproxy_hosts}
+    identities = {
+        p.name: read(HostIdentity, on=p.name, _sudo=False) for p in _active(cluster.haproxy_hosts)
+    }
     address = cluster.haproxy.virtual_ip
     return [name for name, info in identities.items() if info and address in info["addresses"]]
 

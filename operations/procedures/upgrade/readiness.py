@@ -8,11 +8,13 @@ from facts.services import StartingUnits
 from facts.upgrades import OldestTransaction
 from operations import operation, run
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT
-from operations.util.reading import read, read_if_up
+from operations.util import connection
+from operations.util.reading import read_if_up
 from operations.util.wait import Seen, wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.safety import PatroniMember, leader
+from pgha.tasks import command, option
 from pgha.wal import format_size
 
 TRANSACTION_SECONDS = 60
@@ -24,41 +26,31 @@ def require_ready(node: Node, action: str) -> str:
     + action: what is refused, such as "upgrade"
     """
     cluster = node.cluster
-    require_all_hosts(cluster, action)
     members = read_members(cluster)
     primary, problem = leader(members), _problem(cluster, members)
     if problem or not primary:
         raise ClusterError(
             f"cannot {action}: {problem}",
-            "Run this again when verify.py passes. A member that has just restarted needs some"
-            " seconds.",
+            f"Run this again when {command('check')} passes. A member that has just restarted needs"
+            " some seconds.",
         )
     _refuse_long_work(node, action)
     return primary.name
 
 
-def require_all_hosts(cluster: Cluster, action: str) -> None:
-    for member in cluster.hosts:
-        if member.name not in run.active_hosts():
-            raise ClusterError(
-                f"cannot {action}: {member.name} is not part of this run",
-                "Run again without --limit and --exclude.",
-            )
-
-
 def _refuse_long_work(node: Node, action: str) -> None:
     limit = run.options().max_transaction_seconds or TRANSACTION_SECONDS
     for member in node.cluster.postgres_members:
-        oldest = read(OldestTransaction, on=member.name, fresh=True, **node.server)
+        oldest = read_if_up(OldestTransaction, on=member.name, fresh=True, **node.server)
         if oldest and oldest["seconds"] > limit:
             raise ClusterError(
                 f"cannot {action}: a transaction of {oldest['role']} on {member.name} has been open"
                 f" for {oldest['seconds']} s (pid {oldest['pid']})",
                 f"Wait until it has ended. To allow more than {limit} s, add"
-                " --data max_transaction_seconds=3600.",
+                f" {option('max_transaction_seconds', '3600')}.",
             )
     repository = node.cluster.repository.name
-    for unit in read(StartingUnits, on=repository, fresh=True, pattern="pgbackrest-backup*"):
+    for unit in read_if_up(StartingUnits, repository, True, pattern="pgbackrest-backup*") or ():
         raise ClusterError(
             f"cannot {action}: a backup is running, and would fail",
             f"Wait until it has ended, or run `sudo systemctl stop {unit}` on {repository}.",
@@ -81,8 +73,9 @@ def wait_ready(node: Node) -> None:
 
 def read_members(cluster: Cluster) -> list[PatroniMember]:
     """Return the status of all members. Not every host may query Patroni, so a member does."""
-    first = cluster.postgres_members[0].name
-    return read_if_up(PatroniStatus, first, fresh=True, urls=cluster.rest_urls) or []
+    urls = {name: url for name, url in cluster.rest_urls.items() if name not in run.absent}
+    first = next(name for name in cluster.rest_urls if name not in connection.down())
+    return read_if_up(PatroniStatus, first, fresh=True, urls=urls) or []
 
 
 def _problem(cluster: Cluster, members: list[PatroniMember]) -> str:
@@ -98,9 +91,10 @@ def _problem(cluster: Cluster, members: list[PatroniMember]) -> str:
         # If another replica stopped now, commits would wait for Patroni to choose this one.
         if not replica.is_synchronous and cluster.general.durability != "async":
             return f"{replica.name} is not a synchronous standby yet"
-    first = cluster.etcd_members[0].name
-    votes = read_if_up(EtcdVotes, first, fresh=True, endpoints=cluster.etcd_endpoints) or {}
-    for voter in cluster.etcd_members:
+    voters = [voter for voter in cluster.etcd_members if voter.name not in connection.down()]
+    endpoints = ",".join(map(cluster.etcd_client_url, voters))
+    votes = read_if_up(EtcdVotes, voters[0].name, fresh=True, endpoints=endpoints) or {}
+    for voter in voters:
         if not votes.get(cluster.etcd_client_url(voter)):
             return f"etcd on {voter.name} is not healthy"
     return ""

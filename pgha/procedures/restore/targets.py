@@ -9,7 +9,7 @@ from pgha.errors import ClusterError
 from pgha.wal import LSN, parse_lsn
 
 TARGET_HINT = (
-    "Set --data target= to latest, a time with its zone (2026-03-01 14:30:00+01:00),"
+    "The target is latest, a time with its zone (2026-03-01 14:30:00+01:00),"
     " an LSN (0/3000060), xid:<number>, name:<restore point> or the label of a backup."
 )
 LABEL = re.compile(r"\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?")

@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass, replace
 
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.tasks import command
 
 WORK = "/var/lib/pgha-upgrade"
 UNIT = "pgha-upgrade.service"
@@ -65,7 +66,11 @@ def open_plan(members: Mapping[str, UpgradeState]) -> MajorPlan | None:
     Raises ClusterError during an undo.
     """
     for name, progress in members.items():
-        _refuse_undo(name, progress)
+        if progress.is_undo:
+            raise ClusterError(
+                f"the return from a major upgrade is not finished on {name}",
+                f"Continue it with `{command('upgrade --undo')}`.",
+            )
     for name, progress in members.items():
         plan = progress.plan
         if plan and (progress.state in COMMITTED or (name == plan.primary and progress.is_open)):
@@ -97,29 +102,3 @@ def choose_keeper(cluster: Cluster, primary: str) -> str:
             'Add a database host first, or deploy with "quorum" until the upgrade is finished.',
         )
     return replicas[-1] if replicas else ""
-
-
-def refuse_deploy(name: str, progress: UpgradeState) -> None:
-    """Refuse (ClusterError) to deploy to a member that takes part in an upgrade."""
-    _refuse_undo(name, progress)
-    plan = progress.plan
-    if plan is None or not progress.is_open:
-        return
-    if progress.state == "finished":
-        raise ClusterError(
-            f"{name} is stopped, and keeps PostgreSQL {plan.old} as the way back from the upgrade",
-            f"Add --exclude {name}. To give up the way back, run day2/upgrade_keep.py.",
-        )
-    raise ClusterError(
-        f"the upgrade to PostgreSQL {plan.new} is not finished on {name}",
-        f"Continue it with day2/upgrade_major.py --data major={plan.new}, or take it back with"
-        " day2/upgrade_undo.py.",
-    )
-
-
-def _refuse_undo(name: str, progress: UpgradeState) -> None:
-    if progress.is_undo:
-        raise ClusterError(
-            f"the return from a major upgrade is not finished on {name}",
-            "Continue it with day2/upgrade_undo.py.",
-        )

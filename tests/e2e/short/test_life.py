@@ -9,9 +9,10 @@ from chaos.catalogue import CUT_POWER
 from tests.e2e.support import deadlines, sites, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import writing
+from tests.e2e.support.moving import start_small_source
 from tests.e2e.support.sites import Site
 from tests.testbed import system
-from tests.testbed.hosts import STATE, subnet
+from tests.testbed.hosts import STATE
 
 FOLDER = STATE / bed.NAME / "short"
 PARIS = Site(FOLDER / "paris", ["node1", "node2", "node3"], "pgbackrest")
@@ -19,15 +20,6 @@ LYON = Site(FOLDER / "lyon", ["node3"], "haproxy2")  # after node3 has left the 
 LOGICAL = 'postgresql_parameters |= {"wal_level": "logical"}'
 SHOP = """postgresql_roles = {"app": {}, "shop": {}}
 postgresql_databases = {"app": {}, "shop": {"owner": "shop"}}"""
-# A server on the repository host, which has PostgreSQL's programs already.
-SOURCE = f"""set -e; cd /var/lib/postgresql; PATH=$(echo /usr/lib/postgresql/*/bin):$PATH
-initdb -D source -A trust --no-sync --locale C.UTF-8 >/dev/null
-echo 'host all all {subnet(bed.NAME)} trust' >>source/pg_hba.conf
-pg_ctl -D source -sw -l source/log -o '-c listen_addresses=* -c wal_level=logical' start
-psql -qc 'CREATE ROLE shop LOGIN' -c 'CREATE DATABASE shop OWNER shop'
-psql -qU shop shop -c 'CREATE TABLE items (id serial PRIMARY KEY, name text)' \\
-    -c "INSERT INTO items (name) SELECT md5(g::text) FROM generate_series(1, 1000) AS g"
-"""
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -71,11 +63,9 @@ def test_a_restore_brings_a_table_back() -> None:
 
 def test_an_import_brings_all_rows_and_the_writes() -> None:
     def at_source(query: str) -> str:
-        return bed.on("pgbackrest", f'psql -XAtqU shop shop -c "{query}" 2>&1', check=False)
+        return bed.on("pgbackrest", f'psql -XAtqp 5433 -U shop shop -c "{query}" 2>&1', check=False)
 
-    bed.on("pgbackrest", "firewall-cmd --add-port=5432/tcp")
-    bed.on("pgbackrest", SOURCE, user="postgres")
-    PARIS.run(f"pgha import postgresql://postgres@{bed.HOSTS['pgbackrest'].address}/shop -y")
+    PARIS.run(f"pgha import {start_small_source('pgbackrest')} -y")
     at_source(
         "INSERT INTO items (name) VALUES ('while it follows'); DELETE FROM items WHERE id = 1"
     )

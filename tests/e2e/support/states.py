@@ -5,8 +5,10 @@ on no other one, and cleans up nothing. With PGHA_KEEP=1, it continues on the co
 """
 
 import hashlib
+import json
 import os
 import re
+import runpy
 import shutil
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -71,6 +73,12 @@ def _deploy_17() -> None:
     bed.deploy()
 
 
+def _deploy_logical() -> None:
+    settings = runpy.run_path(str(bed.ROOT / "inventories/group_data/docker.py"))
+    parameters = json.dumps(settings["postgresql_parameters"] | {"wal_level": "logical"})
+    bed.deploy("--data", f"postgresql_parameters={parameters}")
+
+
 def _upgrade_to_pgdg() -> None:
     change_settings(packages_source="pgdg")
     bed.deploy()
@@ -81,6 +89,8 @@ def _upgrade_to_pgdg() -> None:
 DEPLOYED = State("deployed", _deploy)
 # The repository host is also in the group monitoring.
 MONITORED = State("monitored", bed.deploy, DEPLOYED, {"PGHA_MONITORING": "1"})
+# The inventory lacks this parameter, so the cluster has drifted.
+LOGICAL = State("logical", _deploy_logical, DEPLOYED)
 # PostgreSQL 17 with nothing but Debian's packages; the same with those of PGDG.
 PG17 = State("pg17", _deploy_17)
 PG17_OF_PGDG = State("pg17-of-pgdg", _upgrade_to_pgdg, PG17)

@@ -20,6 +20,7 @@ from tests.e2e.support.upgrading import (
     writing,
 )
 
+ALL_PASSED = r"(\d+) of \1 checks passed"
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("data")]
 UPGRADE = ("day2/upgrade_major.py", "-y", "--data", "major=18", "--data", "confirm=pgha")
 UNDO = ("day2/upgrade_undo.py", "-y", "--data", "confirm=pgha")
@@ -109,7 +110,7 @@ def test_an_open_transaction_cancels_it() -> None:
         output = pgha(*MAJOR, *CONFIRM, status=1)
     assert "could not pause the pools" in output
     assert "PostgreSQL 17, with all writes" in output
-    assert "25 of 25 checks passed" in pgha("check")
+    assert re.search(ALL_PASSED, pgha("check"))
 
 
 def kill_run_and(action: str, state: str) -> str:
@@ -170,7 +171,7 @@ def test_the_way_back_discards_later_writes_and_says_so() -> None:
     for step in steps:
         bed.kill_at(step, bed.command(*UNDO))
     assert "is not finished" in pgha(*MAJOR, status=1)
-    assert "25 of 25 checks passed" in pgha("upgrade", "--undo", *CONFIRM)
+    assert re.search(ALL_PASSED, pgha("upgrade", "--undo", *CONFIRM))
     assert version() == 17
     assert bed.sql(streaming()[0], "\\c app\nSELECT count(*) FROM orders") == "200000"
     assert bed.deploy().changes == []
@@ -238,12 +239,12 @@ def test_backups_from_before_stay_restorable() -> None:
 def test_keep() -> None:
     (keeper,) = {*bed.NODES} - {bed.primary(), *streaming()}
     assert f"{keeper} is stopped, and keeps PostgreSQL 17" in pgha("check")
-    assert f"Add --exclude {keeper}" in pgha("deploy", status=1)
+    assert f"deploys need --exclude {keeper}" in pgha("deploy", status=1)
     pgha("deploy", "--exclude", keeper)
     with writing():
         for step in ("Delete the data", "Configure Patroni"):
             bed.kill_at(step, bed.command("day2/upgrade_keep.py", "-y"))
-        assert "25 of 25 checks passed" in pgha("upgrade", "--keep", "-y")
+        assert re.search(ALL_PASSED, pgha("upgrade", "--keep", "-y"))
         pgha("switchover", keeper)
     assert bed.deploy().changes == []
     assert "kept or taken back already" in pgha("upgrade", "--undo", *CONFIRM, status=1)

@@ -6,7 +6,6 @@ from typing import Any
 
 import pytest
 
-from operations.util.screen import in_own_terms
 from pgha.deploy.membership import ListedHost, is_described, refuse_running
 from pgha.errors import ClusterError
 from pgha.inventory.editing import without_hosts
@@ -97,12 +96,13 @@ def test_a_member_with_a_new_name_or_address_is_still_described() -> None:
     ],
 )
 def test_no_running_member_may_leave_the_inventory(
-    members: list[ListedHost], problem: str, command: str
+    members: list[ListedHost], problem: str, command: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("pgha.tasks.has_own_commands", True)
     with pytest.raises(ClusterError) as caught:
         refuse_running([ListedHost("postgres", "lost", ""), *members], cluster_with())
     assert problem in in_form(caught.value).problem
-    assert f"`{command}`" in in_own_terms(caught.value.hint)
+    assert f"`{command}`" in caught.value.hint
 
 
 def test_a_stopped_member_may_leave_the_inventory() -> None:

@@ -27,6 +27,7 @@ from pgha.cluster import Node
 from pgha.deploy.record import settings
 from pgha.procedures.upgrade.major import MajorPlan, at_version
 from pgha.secrets import Secrets
+from pgha.tasks import command
 
 VERSIONED = ("postgresql_version", "postgresql_packages")
 
@@ -60,7 +61,7 @@ def deploy(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         members.note_finished(node=new)
     if is_upgraded:
         failover_slots.wait_for_copies(node=new)
-    until = f" {plan.keeper} keeps PostgreSQL {plan.old} until day2/upgrade_keep.py runs."
+    until = f" {plan.keeper} keeps PostgreSQL {plan.old} until {command('upgrade --keep')} runs."
     _finish(new, secrets, until if plan.keeper else "")
 
 

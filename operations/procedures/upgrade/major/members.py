@@ -20,6 +20,7 @@ from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeState
 from pgha.secrets import Secrets
+from pgha.tasks import command
 
 START = f"systemctl daemon-reload && systemctl enable {UNIT} && sync && systemctl start {UNIT}"
 
@@ -78,7 +79,8 @@ def _wait(node: Node, what: str, also_in: str | None = None) -> None:
 
     wait_until(
         what, is_done, units.UNREACHABLE_SECONDS,
-        "When that host is back, run this again. If it is lost, run day2/upgrade_undo.py with"
+        f"When that host is back, run this again. If it is lost, run {command('upgrade --undo')}"
+        " with"
         f" --exclude {node.name}.", busy=lambda: last is not None,
     )  # fmt: skip
 
@@ -107,7 +109,7 @@ def require_started(node: Node, plan: MajorPlan, role: str) -> Commands:
     if is_due and own.plan and own.state not in ("started", "kept", "finished"):
         raise ClusterError(
             f"the upgrade has stopped on {node.name}{_log()}",
-            "Correct that and run this again, or run day2/upgrade_undo.py.",
+            f"Correct that and run this again, or run {command('upgrade --undo')}.",
         )
 
 

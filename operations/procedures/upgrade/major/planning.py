@@ -3,17 +3,13 @@
 from collections.abc import Mapping
 from datetime import UTC, datetime
 
-from facts.patroni import PatroniConfig
-from facts.record import HostRecord
 from facts.upgrades import ChangedRows, UpgradableServer
 from operations import packages, preflight, record, run
-from operations.preflight import changes, lock
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.upgrade import readiness
 from operations.procedures.upgrade.major import trial
 from operations.procedures.upgrade.major.members import progress_of
 from operations.procedures.upgrade.major.way_back import absent, discarded_data
-from operations.secrets import require_secrets
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read
 from operations.util.run_state import once
@@ -32,24 +28,15 @@ from pgha.procedures.upgrade.major import (
 from pgha.safety import leader
 from pgha.secrets import Secrets
 from pgha.systems import versions
+from pgha.tasks import command, option
 from pgha.text import fields
 
 # Stopping PostgreSQL and Patroni, starting both, and HAProxy's health checks.
 OTHER_SECONDS = 10
 
 
-@report_errors()
 def check() -> tuple[Node, Secrets]:
-    """Return this host with the version that it has applied, whatever the settings say by now."""
-    node, secrets = preflight.node(), require_secrets("an upgrade needs the cluster's passwords")
-    lock.take()
-    applied = readable(read(HostRecord, **changes.request(node)[1]), "the applied settings")
-    node = at_version(
-        node, applied.settings.get("postgresql_version", node.platform.postgresql_version)
-    )
-    changes.refuse(node, secrets, applied)
-    record.remember(node.name, applied)
-    return changes.add_hardware(node, applied), secrets
+    return preflight.check_running("an upgrade needs the cluster's passwords", as_applied=True)
 
 
 @report_errors()
@@ -57,18 +44,18 @@ def target_version(node: Node) -> int:
     """Return the version in `--data major=`, or refuse one that this host cannot get."""
     new, old = run.options().major, node.platform.postgresql_version
     if new is None:
-        raise ClusterError("no major version given", "Add one, such as --data major=19.")
+        raise ClusterError("no major version given", f"Add one, such as {option('major', '19')}.")
     if new <= old:
         raise ClusterError(
             f"the cluster runs PostgreSQL {old} already",
-            "For minor releases, run day2/upgrade.py. To return from a major upgrade, run"
-            " day2/upgrade_undo.py.",
+            f"For minor releases, run {command('upgrade')}. To return from a major upgrade, run"
+            f" {command('upgrade --undo')}.",
         )
     installed = packages.versions(node, node.name)
     try:
         versions.refuse_old(node.name, at_version(node, new).platform, installed)
     except ClusterError as error:
-        raise ClusterError(error.problem, f"Run day2/upgrade.py first. {error.hint}") from None
+        raise ClusterError(error.problem, f"Run {command('upgrade')} first. {error.hint}") from None
     return new
 
 
@@ -81,7 +68,7 @@ def plan_upgrade(node: Node) -> MajorPlan:
         if plan:
             raise ClusterError(
                 f"the upgrade to PostgreSQL {plan.new} still has its way back",
-                "Run day2/upgrade_keep.py first.",
+                f"Run {command('upgrade --keep')} first.",
             )
         _require_deployed(node)
         return _new_plan(node, new)
@@ -96,7 +83,6 @@ def _open_plan(node: Node) -> MajorPlan | None:
 
 @once
 def _announce_once(node: Node, plan: MajorPlan) -> None:
-    readiness.require_all_hosts(node.cluster, "upgrade")
     run.echo(f"\n{_title(node, plan)} continues (begun {plan.began})\n")
 
 
@@ -161,9 +147,6 @@ def _require_upgradable(node: Node, primary: str) -> str:
             "cannot upgrade: there are prepared transactions",
             "Commit them or roll them back. pg_prepared_xacts lists them.",
         )
-    url = node.cluster.rest_urls[primary]
-    if (read(PatroniConfig, on=primary, url=url) or {}).get("pause"):
-        raise ClusterError("cannot upgrade: Patroni is paused", "Run `patronictl resume` first.")
     return server["system"]
 
 
@@ -174,19 +157,18 @@ def _require_upgradable(node: Node, primary: str) -> str:
 @report_errors()
 def plan_keep(node: Node) -> MajorPlan:
     """Return the confirmed plan of the upgrade whose way back this run gives up."""
-    readiness.require_all_hosts(node.cluster, "keep the upgrade")
     members = _all_progress(node)
     plan = open_plan(members) or _require_plan(members)
     if not plan.keeper or members[plan.keeper].state != "finished":
         raise ClusterError(
             f"the upgrade to PostgreSQL {plan.new} is not finished",
-            f"Continue it with day2/upgrade_major.py --data major={plan.new}.",
+            f"Continue it with {command('upgrade --major', major=plan.new)}.",
         )
     primary = leader(readiness.read_members(node.cluster))
     if primary is None or members[primary.name].version != plan.new:
         raise ClusterError(
             f"cannot give up the way back: no primary runs PostgreSQL {plan.new}",
-            "Run verify.py to see why.",
+            f"Run {command('check')} to see why.",
         )
     run.echo(f"\n{plan.keeper} loses its data of PostgreSQL {plan.old}, and becomes a replica.\n")
     if not run.is_preview():
@@ -213,7 +195,7 @@ def plan_undo(node: Node) -> MajorPlan:
         )
     title = f"Return of {node.cluster.general.name} to PostgreSQL {plan.old}"
     rows = _undo_rows(node, plan, members)
-    rows += [("excluded", f"{name}: if it returns, run this again") for name in absent(node)]
+    rows += [("without", f"{name}: if it returns, run this again") for name in absent(node)]
     require_confirmation(node.cluster.general.name, ["", title, *fields(rows)])
     return plan
 

@@ -21,6 +21,7 @@ from pgha.errors import ClusterError
 from pgha.procedures.upgrade import trial_report
 from pgha.procedures.upgrade.trial_report import Report
 from pgha.safety import leader
+from pgha.tasks import command
 
 SCRIPT, UNIT = "/usr/local/bin/pgha-test-upgrade", "pgha-test-upgrade"
 
@@ -33,7 +34,9 @@ def upgrade_copy(node: Node, version: int) -> Commands:
         return
     primary = leader(read_members(node.cluster))
     if primary is None:
-        raise ClusterError("cannot test the upgrade: no primary is running", "Run verify.py.")
+        raise ClusterError(
+            "cannot test the upgrade: no primary is running", f"Run {command('check')}."
+        )
     yield from files.write(
         [scripts.pg_upgrade(node, version), *_files(node, version, primary.name)]
     )
@@ -96,5 +99,5 @@ def require_passed(node: Node, new: int) -> Report:
         return report
     raise ClusterError(
         f"cannot upgrade: no test of the upgrade to PostgreSQL {new} has passed",
-        f"Run day2/upgrade_trial.py --data major={new}. It does not change the cluster.",
+        f"Run {command('upgrade --test', major=new)}. It does not change the cluster.",
     )

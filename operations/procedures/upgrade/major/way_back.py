@@ -18,6 +18,7 @@ from operations.util.wait import retry
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.procedures.upgrade.major import COMMITTED, UNIT, WORK, MajorPlan, at_version
+from pgha.tasks import command
 
 
 def discarded_data(node: Node, plan: MajorPlan) -> str:
@@ -81,7 +82,9 @@ def reset_dcs(node: Node, plan: MajorPlan) -> Commands:
     cluster, scope = node.cluster, scripts.scope(node.cluster)
     system = read(EtcdValue, fresh=True, endpoints=cluster.etcd_endpoints, key=f"{scope}initialize")
     if state.is_executing and not system:
-        raise ClusterError("etcd does not answer", "Run verify.py to see why, then run this again.")
+        raise ClusterError(
+            "etcd does not answer", f"Run {command('check')} to see why, then run this again."
+        )
     keeper = progress_of(plan.keeper or plan.primary, node)
     if system == plan.system and (keeper.has_patroni or keeper.state not in COMMITTED):
         host.noop("etcd describes the old data")

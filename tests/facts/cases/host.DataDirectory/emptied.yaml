@@ -9,19 +9,16 @@ command: |-
     elif [ "$(stat -c %U "$0")" = postgres ]; then echo data=empty
     else echo data=absent; fi
   fi
-  echo version=$(cat "$0/PG_VERSION" 2>/dev/null)' $dir/; while ! as_owner test -d $dir; do dir=$(dirname $dir); done; echo free=$(df -Pk $dir | awk 'NR == 2 { print int($4 / 1024) }'); echo managed=$(grep -c '^ *data_dir:.*'/data/pgdata'"*$' /etc/patroni/config.yml 2>/dev/null); echo restoring=$(as_owner ls /data/pgdata.restore/plan 2>/dev/null); ls /var/lib/pgha-upgrade/plan 2>/dev/null | sed s/^/upgrading=/; printf 'dynamic=%s\n' "$(as_owner cat /data/pgdata/patroni.dynamic.json 2>/dev/null)"
+  echo version=$(cat "$0/PG_VERSION" 2>/dev/null)' $dir/; while ! as_owner test -d $dir; do dir=$(dirname $dir); done; echo free=$(df -Pk $dir | awk 'NR == 2 { print int($4 / 1024) }'); echo managed=$(grep -c '^ *data_dir:.*'/data/pgdata'"*$' /etc/patroni/config.yml 2>/dev/null); printf 'dynamic=%s\n' "$(as_owner cat /data/pgdata/patroni.dynamic.json 2>/dev/null)"
 output: |
   data=empty
   version=
   free=15000
   managed=1
-  restoring=
   dynamic=
 fact:
   data: empty
   version: ''
   free_mib: 15000
   managed: true
-  restoring: false
   dynamic: {}
-  upgrading: false

@@ -19,6 +19,7 @@ fact:
   replayed: null
   address: 10.0.0.11
   reasons: []
+  is_paused: false
 - name: node2
   role: replica
   state: streaming
@@ -30,6 +31,7 @@ fact:
   replayed: null
   address: 10.0.0.12
   reasons: []
+  is_paused: false
 - name: node3
   role: replica
   state: stopped
@@ -41,3 +43,4 @@ fact:
   replayed: null
   address: 10.0.0.13
   reasons: []
+  is_paused: false

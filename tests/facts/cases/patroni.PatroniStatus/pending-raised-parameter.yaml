@@ -2,7 +2,7 @@ arg:
   urls:
     node1: https://10.0.0.11:8008
     node2: https://10.0.0.12:8008
-command: for pair in node1=https://10.0.0.11:8008/patroni node2=https://10.0.0.12:8008/patroni; do printf '%s %s\n' "${pair%%=*}" "$(curl --silent --fail --noproxy '*' --max-time 5 --cacert /etc/pgha/ca.crt "${pair#*=}" 2>/dev/null || echo null)"; done
+command: for pair in node1=https://10.0.0.11:8008/patroni node2=https://10.0.0.12:8008/patroni; do name=${pair%%=*} wait=5; for down in ; do [ "$down" != "$name" ] || wait=0.5; done; printf '%s %s\n' "$name" "$(curl --silent --fail --noproxy '*' --max-time 5 --cacert /etc/pgha/ca.crt --connect-timeout $wait "${pair#*=}" 2>/dev/null || echo null)"; done
 requires_command: curl
 output: |
   node1 {"state": "running", "role": "primary", "pending_restart": true, "pending_restart_reason": {"max_connections": {"old_value": "100", "new_value": "200"}}, "xlog": {"location": 100}}
@@ -19,6 +19,7 @@ fact:
   replayed: null
   address: ""
   reasons: [max_connections]
+  is_paused: false
 - name: node2
   role: replica
   state: starting
@@ -30,3 +31,4 @@ fact:
   replayed: null
   address: ""
   reasons: []
+  is_paused: false

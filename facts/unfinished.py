@@ -1,0 +1,59 @@
+"""What the procedures have left unfinished. Each keeps its state where it survives their faults."""
+
+import json
+import shlex
+
+from pyinfra.api import StringCommand
+from typing_extensions import override
+
+from facts import Fact
+from facts.as_owner import AS_OWNER
+from facts.membership import LEAVING
+from facts.upgrades import MajorProgress
+from pgha.procedures.adopt import NOT_ADOPTED
+from pgha.procedures.states import Work
+from pgha.procedures.upgrade.major import WORK, UpgradeState
+from pgha.sql import literal
+from pgha.tls import CA_FILE
+
+IMPORTS = "pgha_import.imports"
+
+
+class Unfinished(Fact[Work | None]):
+    @override
+    def command(self, data_dir: str) -> StringCommand:
+        plan = shlex.quote(f"{data_dir}.restore/plan")
+        return StringCommand(
+            f"{AS_OWNER}printf 'restore %s\\n' \"$(as_owner cat {plan} 2>/dev/null)\";"
+            f" echo adopting $(ls {NOT_ADOPTED} 2>/dev/null);"
+            f" echo leaving $(cut -d ' ' -f 2 {LEAVING} 2>/dev/null);"
+            f" echo cas $(grep -c BEGIN {CA_FILE} 2>/dev/null);"
+            f" if [ -e {WORK}/plan ]; then", MajorProgress().command(data_dir), "; fi",
+        )  # fmt: skip
+
+    @override
+    def process(self, output: list[str]) -> Work:
+        restore, adopting, leaving, cas = (line.partition(" ")[2] for line in output[:4])
+        upgrade = MajorProgress().process(output[4:]) if output[4:] else UpgradeState()
+        return Work(
+            json.loads(restore or "{}"), upgrade, bool(adopting), leaving.split(), int(cas or 0)
+        )
+
+
+class OpenImports(Fact[list[str]]):
+    """Return the databases that are being imported; none if PostgreSQL does not answer."""
+
+    default = list
+
+    @override
+    def command(self, cluster: str, port: int) -> StringCommand:
+        query = f"SELECT to_json(database) FROM {IMPORTS} WHERE state->>'cluster' = '{cluster}'"  # noqa: S608
+        script = f"SELECT {literal(query)} WHERE to_regclass('{IMPORTS}') IS NOT NULL \\gexec"
+        return StringCommand(
+            f"cd / && printf '%s\\n' {shlex.quote(script)} | timeout 2 runuser -u postgres --"
+            f" psql -XAtq -p {port} 2>/dev/null || true"
+        )
+
+    @override
+    def process(self, output: list[str]) -> list[str]:
+        return [json.loads(line) for line in output]

@@ -1,0 +1,209 @@
+"""The one entrance of all tasks: identify the hosts, lock, and refuse what a row does not allow."""
+
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import TypeVar
+
+from gevent.pool import Group
+from pyinfra import host, inventory, logger, state
+from pyinfra.context import ctx_config, ctx_host
+
+from facts.etcd import EtcdHasLeader
+from facts.host import HostIdentity
+from facts.patroni import PatroniStatus
+from facts.together import Request
+from facts.unfinished import OpenImports, Unfinished
+from operations import run
+from operations.preflight import changes, hosts, lock, site
+from operations.util import connection
+from operations.util.errors import report_errors
+from operations.util.reading import read, read_together
+from operations.util.run_state import once, per_run
+from pgha.cluster import SSH_PORT, Node
+from pgha.errors import ClusterError
+from pgha.hosts import Host
+from pgha.procedures import states
+from pgha.procedures.states import Finding
+from pgha.safety import PatroniMember
+from pgha.systems import platforms
+from pgha.tasks import ANY, OUTAGES, State, command
+
+T = TypeVar("T")
+More = Callable[[Node], Sequence[Request]]
+# systemd-logind treats users with a higher uid as people.
+LAST_SYSTEM_UID = 999
+
+
+@dataclass
+class Survey:
+    """The cluster when this run began. The members are known if the task depends on their state."""
+
+    nodes: dict[str, Node] = field(default_factory=dict)
+    leaving: Sequence[Host] = ()
+    work: dict[str, states.Work] = field(default_factory=dict)
+    members: list[PatroniMember] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
+
+    @property
+    def present(self) -> State:
+        return State(sum(finding.state.value for finding in self.findings))
+
+
+survey = per_run(Survey)
+
+
+def enter(more: More = lambda _: (), leaving: Sequence[Host] = ()) -> Node:
+    """Return this host, if the task of this run may begin.
+
+    + more: facts to read in the same command, so that `read` has them
+    + leaving: hosts of this run that the cluster no longer has
+    """
+    _pass(more, leaving, drops_unfit=False)
+    return survey().nodes[host.name]
+
+
+def enter_if_fit() -> Node | None:
+    """Return this host. If it cannot be a node, continue with the other hosts."""
+    _pass(lambda _: (), (), drops_unfit=True)
+    return survey().nodes.get(host.name)
+
+
+@once
+@report_errors()
+def _pass(more: More, leaving: Sequence[Host], drops_unfit: bool) -> None:
+    task, found, active = run.task(), survey(), run.active_hosts()
+    hosts.require_needed()
+    found.leaving = [each for each in leaving if each.name in active]
+    known = {each.name: each for each in (*leaving, *run.cluster().hosts) if each.name in active}
+    for name, node in _on_each(known, lambda name: _identify(known[name])).items():
+        if isinstance(node, Node):
+            found.nodes[name] = node
+        elif drops_unfit and run.active_hosts() != [name]:  # without a host, pyinfra prints nothing
+            logger.error(f"{name}: {node}")
+            run.drop_host(name, node)
+        else:
+            raise node
+    site.refuse_task(found.nodes.values())
+    if task.locks:
+        lock.take([each for each in found.leaving if each.is_etcd])
+    _look(found, more)
+    obstacles = task.obstacles(found.present)
+    for finding in found.findings:
+        if finding.state & obstacles:
+            problem = f"cannot run `{command(task.name)}`: {finding.problem}"
+            raise ClusterError(problem, finding.hint)
+
+
+def _on_each(names: Iterable[str], function: Callable[[str], T]) -> dict[str, T | ClusterError]:
+    """Call a function for all hosts at once, each time as if that host's script did."""
+
+    def call(name: str) -> tuple[str, T | ClusterError]:
+        with ctx_config.use(state.config), ctx_host.use(inventory.get_host(name)):
+            try:
+                return name, function(name)
+            except ClusterError as error:
+                return name, error
+
+    return dict(Group().map(call, names))
+
+
+def _look(found: Survey, more: More) -> None:
+    """Add what is unusual. This reads each host with one command, and only what matters."""
+    task, cluster, nodes = run.task(), run.cluster(), found.nodes
+    matters = ANY if task.name == "status" else ~task.runs_in
+    live = _live_requests(nodes) if matters & OUTAGES else {}
+
+    def look(name: str) -> object:
+        work: Request = Unfinished, {"data_dir": cluster.postgresql.data_dir}
+        own = [changes.request(nodes[name]), *more(nodes[name]), *live.get(name, ())]
+        return (read_together([work, *own]) or [None])[0]
+
+    for name, work in _on_each(nodes if matters or task.locks else (), look).items():
+        if isinstance(work, states.Work):
+            found.work[name] = work
+        elif task.runs_in != ANY:
+            raise ClusterError(f"could not read the state of {name}", "Connect with ssh.")
+    found.findings = states.of_hosts(found.work)
+    if matters & OUTAGES:
+        _add_outages(found)
+
+
+def _live_requests(nodes: Mapping[str, Node]) -> dict[str, list[Request]]:
+    """Return, by host, the facts about etcd's quorum, the members and the imports."""
+    cluster = run.cluster()
+    requests: dict[str, list[Request]] = {
+        name: [(EtcdHasLeader, {"url": cluster.etcd_client_url(node.host)})] if node.is_etcd else []
+        for name, node in nodes.items()
+    }
+    for name in [name for name, node in nodes.items() if node.is_postgres][:1]:
+        requests[name] += _member_requests()
+    return requests
+
+
+def _member_requests() -> list[Request]:
+    cluster = run.cluster()
+    leaving = {each.name: cluster.rest_url(each) for each in survey().leaving if each.is_postgres}
+    return [
+        (PatroniStatus, {"urls": cluster.rest_urls | leaving}),
+        (OpenImports, {"cluster": cluster.general.name, "port": cluster.postgresql.port}),
+    ]
+
+
+def _add_outages(found: Survey) -> None:
+    """Judge etcd and Patroni, unless `--limit` has left out all their hosts."""
+    cluster, nodes, down = run.cluster(), found.nodes, connection.down()
+    voters = [node.host for node in nodes.values() if node.is_etcd]
+    votes = (read(EtcdHasLeader, v.name, url=cluster.etcd_client_url(v)) for v in voters)
+    if not any(votes) and (voters or any(each.name in down for each in cluster.etcd_members)):
+        found.findings.append(states.without_quorum())
+    # A host that was never deployed has no CA, so it could not query the others.
+    sources = sorted(found.work, key=lambda name: not found.work[name].cas)
+    source = next((name for name in sources if nodes[name].is_postgres), None)
+    imports = []
+    if source:
+        members, imports = (read(f, source, **given) for f, given in _member_requests())
+        found.members = members or []
+    # These procedures pause Patroni themselves, and resume it.
+    own = State.PAUSED if found.present & (State.UPGRADE | State.ADOPTION) else None
+    if source or cluster.rest_urls.keys() & down.keys():
+        found.findings += [f for f in states.of_members(found.members, imports) if f.state != own]
+
+
+def _identify(this_host: Host) -> Node:
+    """Return a host as a node (ClusterError)."""
+    cluster = run.cluster()
+    name, address = this_host.name, this_host.address
+    info = read(HostIdentity, on=name, _sudo=False)
+    if info is None:
+        raise ClusterError(f"{name} did not answer", "Connect to it with ssh as this user.")
+    if info["sudo"] == "missing":
+        raise ClusterError(
+            f"{name} does not have sudo", "Install the package sudo there. Root needs it, too."
+        )
+    if not info["sudo"]:
+        connection.unlock_sudo()
+    try:
+        platform = platforms.of(info["os_release"], cluster.postgresql.version)
+    except platforms.UnsupportedPlatform as system:
+        raise ClusterError(
+            f"{name} runs {system}, which is not supported",
+            "Use a release that docs/platforms.md lists, such as Debian 13.",
+        ) from None
+    if info["addresses"] and address not in info["addresses"]:
+        raise ClusterError(
+            f"{address} is not an address of {name}, which has {', '.join(info['addresses'])}",
+            "Correct the address in the inventory. The other hosts connect to it.",
+        )
+    return Node(
+        replace(cluster, has_pgbouncer_exporter=platform.system.has_pgbouncer_exporter),
+        this_host,
+        platform,
+        cores=info["cores"],
+        clock_ahead=info["clock"] - time.time(),
+        in_container=bool(info["container"]),
+        # A container uses the clock of its machine.
+        keeps_time=bool(info["container"]) or info["keeps_time"],
+        has_ordinary_postgres=info["postgres_uid"] > LAST_SYSTEM_UID,
+        ssh_port=info["ssh_port"] or SSH_PORT,
+    )

@@ -1,0 +1,86 @@
+"""The hosts of a run: those that its task uses, without those that are down."""
+
+import time
+
+import gevent
+from pyinfra import inventory, state
+from pyinfra.api import Host as Connection
+from pyinfra.api.exceptions import ConnectError
+
+from operations import run
+from operations.util import connection, patches
+from operations.util.errors import report_errors
+from operations.util.screen import tell
+from pgha.errors import ClusterError
+from pgha.tasks import command
+from pgha.text import listed
+
+# The status waits for a host until it has taken this much longer than the others.
+LATE_SECONDS = 1.5
+
+
+@report_errors()
+def choose() -> None:
+    """Connect, and limit the run to the hosts that answer; or refuse it (ClusterError)."""
+    task = run.task()
+    run.require_hosts()
+    selected = [each for each in inventory if state.is_host_in_limit(each)]
+    if not task.uses:  # pyinfra runs a script only for a host
+        patches.never_connect(selected[0])
+        state.limit_hosts = selected[:1]
+        return
+    known = {each.name: each for each in run.cluster().hosts}
+    used = [h for h in selected if h.name not in known or known[h.name].groups & {*task.uses}]
+    _connect(used, is_hasty=task.name == "status")
+    down = connection.down()
+    if not any(each.connected for each in used):
+        problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
+        raise ClusterError(
+            "\n".join(problems) or f"this run has no host of {listed(task.uses)}",
+            "Try ssh to it as the deploying user." if down else "Leave out --limit and --exclude.",
+        )
+    for each in used:
+        if each.name in known and not each.connected and known[each.name].groups & run.needs():
+            raise _missing(each.name, f"could not connect to it: {down[each.name]}")
+    if not task.is_partial:  # otherwise, pyinfra lets them fail
+        state.limit_hosts = [each for each in used if each.connected]
+    for name, reason in down.items() if task.name not in ("status", "check") else ():
+        tell(f"{name} is down, so this continues without it: {reason}")
+
+
+def _connect(hosts: list[Connection], is_hasty: bool) -> None:
+    def attempt(host: Connection) -> None:
+        try:
+            host.connect(show_errors=False, raise_exceptions=True)
+        except ConnectError as error:
+            connection.give_up(host, str(error))
+
+    began = time.monotonic()
+    attempts = {gevent.spawn(attempt, host): host for host in hosts}
+    while waiting := [each for each in attempts if not each.dead]:
+        is_late = is_hasty and 2 * sum(host.connected for host in hosts) >= len(hosts)
+        seconds = max(LATE_SECONDS, time.monotonic() - began) if is_late else None
+        if not gevent.wait(waiting, seconds, count=1):
+            gevent.killall(waiting)
+            for each in waiting:
+                connection.give_up(attempts[each], f"no answer in {time.monotonic() - began:.0f} s")
+    for each in attempts:
+        each.get()  # raises what is no problem of the host, such as an unreadable key
+
+
+def require_needed() -> None:
+    """Refuse (ClusterError) a run that leaves out a host that its task needs."""
+    for each in () if run.task().may_exclude else run.cluster().hosts:
+        if each.groups & run.needs() and each.name not in run.active_hosts():
+            raise _missing(each.name, "it is not part of this run")
+
+
+def _missing(name: str, problem: str) -> ClusterError:
+    task = run.task()
+    if name not in connection.down():
+        hint = "Run again without --limit and --exclude."
+    elif task.may_exclude:
+        hint = f"Bring it back, or add --exclude {name} to continue without it."
+    else:
+        hint = "Bring it back. If it is lost, replace it: see docs/maintenance.md."
+    return ClusterError(f"`{command(task.name)}` needs {name}, but {problem}", hint)

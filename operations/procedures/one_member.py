@@ -1,0 +1,50 @@
+"""Restart PostgreSQL on one member, or re-create its data."""
+
+from typing import NoReturn
+
+from operations import preflight, sessions
+from operations.util.screen import confirm, warn
+from pgha.cluster import Cluster
+from pgha.errors import ClusterError
+from pgha.safety import without_copy
+
+
+def restart(cluster: Cluster, name: str) -> NoReturn:
+    sessions.require_host(cluster, name, "postgres")
+    sessions.member(name)
+    members = preflight.survey().members
+    for other in members:
+        if other.name != name and other.state not in ("running", "streaming", "unreachable"):
+            raise ClusterError(
+                f"cannot restart {name}, because {other.name} is {other.state}",
+                "Repair that member first: see `pgha check`.",
+            )
+    if any(member.name == name and member.is_leader for member in members):
+        confirm(f"{name} is the primary: writes stop, and sessions end")
+    else:
+        _check_replica(cluster, name)
+    sessions.execute(name, ["patronictl", "restart", cluster.general.name, name, "--force"])
+
+
+def reinit(cluster: Cluster, name: str) -> NoReturn:
+    sessions.require_host(cluster, name, "postgres")
+    primary = sessions.primary().name
+    if name == primary:
+        raise ClusterError(
+            f"{name} is the primary, whose data cannot be re-created",
+            "Move the primary first: pgha switchover.",
+        )
+    _check_replica(cluster, name)
+    words = ["patronictl", "reinit", cluster.general.name, name, "--force", "--wait"]
+    sessions.execute(primary, words)
+
+
+def _check_replica(cluster: Cluster, name: str) -> None:
+    members = preflight.survey().members
+    if any(member.name == name and member.state == "unreachable" for member in members):
+        raise ClusterError(
+            f"Patroni on {name} does not answer",
+            f"`pgha status` and `pgha logs {name}` show why. Start it first.",
+        )
+    if warning := without_copy(members, name, cluster.general.durability):
+        warn(warning)

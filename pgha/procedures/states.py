@@ -1,0 +1,129 @@
+"""What is unusual about a cluster, in words, and the way out of it."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, NamedTuple
+
+from pgha.procedures.upgrade.major import UpgradeState
+from pgha.safety import PatroniMember, leader
+from pgha.tasks import State, command
+from pgha.text import listed
+
+
+class Finding(NamedTuple):
+    state: State
+    problem: str
+    hint: str
+
+
+@dataclass(frozen=True)
+class Work:
+    """What procedures have left on a host.
+
+    + restore: the plan of a restore, a clone or an undo
+    + leaving: the hosts of a removal
+    + cas: the number of CAs that it trusts
+    """
+
+    restore: Mapping[str, Any] = field(default_factory=dict)
+    upgrade: UpgradeState = field(default_factory=UpgradeState)
+    is_adopting: bool = False
+    leaving: Sequence[str] = ()
+    cas: int = 1
+
+
+def of_hosts(hosts: Mapping[str, Work]) -> list[Finding]:
+    """Return each unfinished procedure once."""
+    # An undo replaces the plan of a restore host by host.
+    ordered = sorted(hosts.items(), key=lambda each: not _is_undo(each[1]))
+    found = [finding for name, work in ordered for finding in _of_host(name, work)]
+    first = {finding.state: finding for finding in reversed(found)}
+    if State.UPGRADE in first:
+        first.pop(State.WAY_BACK, None)
+    return sorted(first.values(), key=lambda finding: finding.state.value)
+
+
+def _is_undo(work: Work) -> bool:
+    return work.upgrade.is_undo or work.restore.get("target") == "undo"
+
+
+def _of_host(name: str, work: Work) -> Iterator[Finding]:
+    if work.restore:
+        yield of_restore(work.restore)
+    if finding := of_upgrade(name, work.upgrade):
+        yield finding
+    if work.is_adopting:
+        yield Finding(
+            State.ADOPTION, f"the adoption of {name} is unfinished, or was undone",
+            f"Complete it with `{command('adopt')}`, or return with `{command('adopt --undo')}`.",
+        )  # fmt: skip
+    if work.leaving:
+        yield Finding(
+            State.REMOVAL, f"the removal of {listed(work.leaving)} is unfinished",
+            f"Run `{command('remove', leaving=','.join(work.leaving))}` again, with its options.",
+        )  # fmt: skip
+    if work.cas > 1:  # this prevents nothing
+        yield Finding(
+            State(0), "the rotation of the CA is unfinished",
+            f"When all clients trust the new CA, run `{command('rotate ca', ca='replace')}`.",
+        )  # fmt: skip
+
+
+def of_restore(plan: Mapping[str, Any]) -> Finding:
+    began = f"{datetime.fromisoformat(plan['stamp']):%Y-%m-%d %H:%M} UTC"
+    target, undo = plan["target"], command("restore --undo")
+    if target == "undo":
+        problem = f"the undo of a restore is unfinished (begun {began})"
+        return Finding(State.RESTORE, problem, f"Continue it with `{undo}`.")
+    kind = "clone" if plan.get("origin") else "restore"
+    return Finding(
+        State.RESTORE, f"a {kind} to {target} is unfinished (begun {began})",
+        f"Continue it with `{command(kind, target=target)}`, or cancel it with `{undo}`.",
+    )  # fmt: skip
+
+
+def of_upgrade(name: str, progress: UpgradeState) -> Finding | None:
+    plan, undo = progress.plan, command("upgrade --undo")
+    if progress.is_undo:
+        problem = f"the return from a major upgrade is not finished on {name}"
+        return Finding(State.UPGRADE, problem, f"Continue it with `{undo}`.")
+    if plan is None or not progress.is_open:
+        return None
+    if progress.state == "finished":
+        return Finding(
+            State.WAY_BACK,
+            f"{name} is stopped, and keeps PostgreSQL {plan.old} as the way back from the upgrade",
+            f"Give that up with `{command('upgrade --keep')}`, or return with `{undo}`."
+            f" Until then, deploys need --exclude {name}.",
+        )
+    return Finding(
+        State.UPGRADE, f"the upgrade to PostgreSQL {plan.new} is not finished on {name}",
+        f"Continue it with `{command('upgrade --major', major=plan.new)}`, or take it back with"
+        f" `{undo}`.",
+    )  # fmt: skip
+
+
+def of_members(members: Sequence[PatroniMember], imports: Sequence[str]) -> Iterator[Finding]:
+    if imports:
+        yield Finding(
+            State.IMPORT, f"the import of {listed(imports)} is open",
+            "`pgha import --status` shows how far it is, and `pgha import` continues it.",
+        )  # fmt: skip
+    if any(member.is_paused for member in members):
+        yield Finding(
+            State.PAUSED, "Patroni is paused: no automatic failover",
+            "When the reason for the pause is over, run `pgha patronictl resume`.",
+        )  # fmt: skip
+    if not leader(members):
+        yield Finding(
+            State.NO_PRIMARY, "no primary is running",
+            f'`{command("check")}` shows why. See "No member is promoted" in docs/failover.md.',
+        )  # fmt: skip
+
+
+def without_quorum() -> Finding:
+    return Finding(
+        State.NO_QUORUM, "etcd has no quorum",
+        'Start its members. If they are lost, see "etcd has lost its quorum" in docs/etcd.md.',
+    )  # fmt: skip

@@ -1,0 +1,198 @@
+"""The table of tasks: what each command needs, and in which states of the cluster it may run.
+
+A row allows nothing unless it says so. `preflight.enter` enforces it, and docs/what-can-run-when.md
+is written from it.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from enum import Flag, auto
+from shlex import quote
+from typing import Literal
+
+from pgha.hosts import GROUPS
+
+
+class State(Flag):
+    """What is unusual about a cluster. procedures/states.py recognizes each of them."""
+
+    RESTORE = auto()
+    UPGRADE = auto()
+    WAY_BACK = auto()
+    ADOPTION = auto()
+    REMOVAL = auto()
+    IMPORT = auto()
+    PAUSED = auto()
+    NO_QUORUM = auto()
+    NO_PRIMARY = auto()
+
+
+RESTORE, UPGRADE, WAY_BACK, ADOPTION, REMOVAL, IMPORT, PAUSED, NO_QUORUM, NO_PRIMARY = State
+NONE, ANY = State(0), ~State(0)
+OUTAGES = PAUSED | NO_QUORUM | NO_PRIMARY
+MEMBERS, REPOSITORY = ("postgres", "etcd"), ("pgbackrest",)
+DATA = ("postgres", "pgbackrest")
+
+
+@dataclass(frozen=True)
+class Task:
+    """What a command runs.
+
+    + name: the words after `pgha`
+    + script: for pyinfra; without one, the task runs its commands over ssh
+    + options: of the script, for `--data`, separated by blanks
+    + argument: the option that `pgha` takes without its name
+    + when: the option that selects this row instead of an earlier one with the same script
+    + uses: the groups that it connects to
+    + needs: the groups whose hosts must all answer. It continues without other hosts.
+    + may_exclude: `--limit` and `--exclude` may leave out hosts that it needs
+    + is_partial: it continues after a host has failed, and then exits with status 1
+    + locks: it holds the cluster's lock, so no other run can change the cluster
+    + runs_in: the states that do not prevent it
+    + finishes: the procedure that it completes or takes back, which may have stopped the primary
+    + site: "writing" if what it changes is replicated, "single" if no other site could follow
+    """
+
+    name: str
+    script: str = ""
+    options: str = ""
+    argument: str = ""
+    when: str = ""
+    uses: tuple[str, ...] = GROUPS
+    needs: tuple[str, ...] = GROUPS
+    may_exclude: bool = False
+    is_partial: bool = False
+    locks: bool = True
+    runs_in: State = NONE
+    finishes: State = NONE
+    site: Literal["any", "writing", "single"] = "any"
+
+    def obstacles(self, present: State) -> State:
+        """Return which of the present states prevent this task."""
+        allowed = self.runs_in | self.finishes
+        if present & self.finishes:
+            # Two unfinished procedures must not block each other's way out.
+            allowed |= ~OUTAGES | NO_PRIMARY if self.name.endswith("--undo") else NO_PRIMARY
+        return present & ~allowed
+
+
+def _harmless(name: str, script: str = "", options: str = "", **more: object) -> Task:
+    """Return a task that changes nothing that another one depends on."""
+    row = {"needs": (), "locks": False, "runs_in": ANY, **more}
+    return Task(name, script, options, **row)  # type: ignore[arg-type]
+
+
+DEPLOYS = "phases replaced_hosts new_repository restarts new_data drop bootstrap rotate ca renew"
+USUAL = REMOVAL | IMPORT
+# The members may be in any role, so these prevent no work on a single one.
+ROLES_ARE_FREE = USUAL | RESTORE | WAY_BACK | ADOPTION
+TASKS = {task.name: task for task in (
+    _harmless("status", "day2/status.py", is_partial=True),
+    _harmless("check", "verify.py", is_partial=True),
+    _harmless("drift", "day2/drift.py", DEPLOYS, is_partial=True, runs_in=USUAL | OUTAGES),
+    _harmless("logs"),
+    _harmless("live", uses=()),
+    _harmless("psql"),
+    _harmless("patronictl"),
+    _harmless("pgbackrest", uses=REPOSITORY, needs=REPOSITORY),
+    _harmless("password", "day2/show_secrets.py", "secret", argument="secret", uses=()),
+    _harmless("client-certificate", "day2/client_certificate.py", "role", argument="role", uses=()),
+    _harmless("export-monitoring", "day2/export_monitoring.py"),
+
+    Task("deploy", "deploy.py", DEPLOYS, may_exclude=True, runs_in=USUAL | OUTAGES),
+    Task("rotate passwords", "day2/rotate_passwords.py", f"secrets {DEPLOYS}", "secrets",
+         may_exclude=True, runs_in=USUAL | PAUSED),
+    Task("rotate certificates", "day2/rotate_certificates.py", DEPLOYS,
+         needs=(), is_partial=True, runs_in=ANY),
+    Task("rotate ca", "day2/rotate_certificates.py", DEPLOYS, "ca", when="ca",
+         runs_in=USUAL | PAUSED),
+
+    Task("switchover", "day2/switchover.py", "candidate", "candidate",
+         needs=(), runs_in=ROLES_ARE_FREE),
+    Task("failover", "day2/failover.py", "candidate confirm", "candidate",
+         needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
+    Task("restart", uses=MEMBERS, needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
+    Task("reinit", uses=MEMBERS, needs=(), locks=False, runs_in=ROLES_ARE_FREE | PAUSED),
+    Task("reboot", "day2/reboot.py", "reboot_host max_transaction_seconds", "reboot_host",
+         needs=(), runs_in=USUAL | WAY_BACK),
+    Task("drill", "day2/drill.py", "fault confirm", "fault", runs_in=USUAL, site="writing"),
+    Task("site switch", "day2/site_switch.py", needs=(), runs_in=USUAL | NO_PRIMARY),
+    Task("site promote", "day2/site_promote.py", "confirm",
+         needs=(), runs_in=~(PAUSED | NO_QUORUM)),
+
+    _harmless("backup", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY)),
+    _harmless("test-backup", "day2/restore_test.py", uses=REPOSITORY, needs=REPOSITORY),
+    _harmless("restore-table", "day2/restore_table.py", "target repository tables database load",
+              argument="tables", uses=DATA, needs=REPOSITORY),
+    Task("restore-table --load", "day2/restore_table.py", "target repository tables database load",
+         "tables", when="load", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY)),
+    Task("restore", "day2/restore.py", "target repository confirm", "target", needs=DATA,
+         runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
+    # Without a quorum, it can only cancel a restore that has stopped no member.
+    Task("restore --undo", "day2/restore_undo.py", "target confirm", "target", needs=DATA,
+         runs_in=USUAL | WAY_BACK | NO_PRIMARY | NO_QUORUM, finishes=RESTORE, site="writing"),
+    Task("clone", "day2/clone.py", "target confirm", "target", needs=DATA,
+         runs_in=USUAL | NO_PRIMARY, finishes=RESTORE, site="single"),
+
+    Task("upgrade", "day2/upgrade.py", "reboot max_transaction_seconds",
+         needs=(*MEMBERS, *REPOSITORY), runs_in=USUAL),
+    Task("upgrade --test", "day2/upgrade_trial.py", "major",
+         uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | ADOPTION | NO_PRIMARY)),
+    Task("upgrade --major", "day2/upgrade_major.py", "major confirm max_transaction_seconds",
+         "major", runs_in=WAY_BACK | IMPORT, finishes=UPGRADE, site="single"),
+    Task("upgrade --keep", "day2/upgrade_keep.py", needs=DATA, runs_in=USUAL | WAY_BACK | PAUSED),
+    Task("upgrade --undo", "day2/upgrade_undo.py", "confirm",
+         needs=(), runs_in=USUAL | WAY_BACK | PAUSED | NO_PRIMARY, finishes=UPGRADE),
+
+    _harmless("import --status", uses=MEMBERS, runs_in=~NO_PRIMARY),
+    Task("import", uses=MEMBERS, needs=(), locks=False,
+         runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing"),
+    Task("import --switch", uses=MEMBERS, needs=(),
+         runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing"),
+    Task("import --back", uses=MEMBERS, needs=(), runs_in=~NO_PRIMARY, site="writing"),
+    _harmless("import --finish", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing"),
+    _harmless("import --cancel", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing"),
+    Task("adopt", "day2/adopt.py", "confirm",
+         runs_in=IMPORT | OUTAGES, finishes=ADOPTION, site="single"),
+    Task("adopt --undo", "day2/adopt_undo.py", "confirm",
+         runs_in=IMPORT | OUTAGES, finishes=ADOPTION),
+    Task("remove", "day2/remove.py", "leaving leaving_group", "leaving", runs_in=USUAL),
+    Task("destroy", "day2/destroy.py", "delete_backups confirm", needs=(), runs_in=ANY),
+)}  # fmt: skip
+RENEWAL = TASKS["rotate certificates"]
+
+
+def of_script(script: str, data: Mapping[str, str]) -> Task:
+    """Return the task of a script with these options. One without a row needs everything."""
+    if script == "deploy.py" and data.get("phases") == "certificates":
+        return RENEWAL
+    rows = [t for t in TASKS.values() if t.script == script and t.when in ("", *data)]
+    return rows[-1] if rows else Task(script, script)
+
+
+# --- in messages ------------------------------------------------------------------------------
+
+has_own_commands = False
+"""Whether `pgha` has started this process, and not pyinfra."""
+
+
+def command(name: str, **options: object) -> str:
+    """Return a task with options, as this user would type it."""
+    task = TASKS.get(name, Task(name, name))
+    if task.script and not has_own_commands:
+        start = task.script
+    else:
+        argument = options.pop(task.argument, None)
+        start = f"pgha {name}" + ("" if argument is None else f" {quote(str(argument))}")
+    return " ".join([start, *(option(key, value) for key, value in options.items() if value)])
+
+
+def option(name: str, value: object = "") -> str:
+    """Return an option of the scripts, as this user would type it."""
+    text = quote(str(value)) if value else ""
+    if name == "preview":
+        return "--preview" if has_own_commands else "--dry"
+    if not has_own_commands:
+        return f"--data {name}={text}" if value else f"{name}="
+    flag = "--from" if name == "leaving_group" else f"--{name.replace('_', '-')}"
+    return flag if text in ("", "yes") else f"{flag} {text}"

@@ -1,0 +1,50 @@
+"""Every task in every condition of a simulated cluster, by the command that users type.
+
+The cells come from the table of tasks. `make unit` runs each task and each condition at least once,
+and `make test-matrix` runs all cells.
+"""
+
+import os
+from itertools import cycle
+from pathlib import Path
+
+import pytest
+
+from pgha.tasks import NONE, TASKS, WAY_BACK, State
+from tests.support.matrix import CONDITIONS, OWN_REFUSALS, USES, run_cell
+
+CELLS = [(task, condition) for task in TASKS for condition in CONDITIONS]
+if os.environ.get("PGHA_MATRIX") != "whole":
+    CELLS = [*zip(TASKS, cycle(CONDITIONS))]
+
+
+def test_every_task_and_every_state_is_in_the_matrix() -> None:
+    assert USES.keys() == TASKS.keys()
+    assert {state for condition in CONDITIONS.values() for state in condition.state} == {*State}
+
+
+@pytest.mark.parametrize(("name", "condition"), CELLS)
+def test_a_task_works_or_is_refused_before_any_change(
+    name: str, condition: str, secrets_file: Path, tmp_path: Path
+) -> None:
+    task, use, given = TASKS[name], USES[name], CONDITIONS[condition]
+    run, changes = run_cell(use, given, secrets_file, tmp_path)
+    assert "Traceback" not in run.output
+    is_needed = not given.groups.isdisjoint(task.needs)
+    present = given.state | use.state
+    is_refused = task.obstacles(present) != NONE or is_needed
+    if cause := OWN_REFUSALS.get((name, condition), given.cause if is_refused else ""):
+        assert (run.code, changes) == (1, []), run.output
+        assert cause in run.stderr
+        assert "HINT: " in run.stderr
+        assert "day2/" not in run.stderr
+        return
+    assert run.code == (1 if given.down and use.misses_hosts else use.code), run.output
+    assert bool(changes) == use.changes
+    if given.groups & {*task.uses} and (task.script or task.runs_in != ~NONE):
+        assert given.down in run.output, "it names the host that it does without"
+    if name in ("restart", "reinit", "switchover"):
+        is_last = condition == "replica down" or WAY_BACK in present
+        assert ("commits have no second copy" in run.stderr) == is_last
+    if name == "status":
+        assert given.cause in run.stdout

@@ -1,0 +1,71 @@
+"""What reaches into pyinfra's internals still works with its installed version."""
+
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import gevent
+import pytest
+from gevent.hub import Hub
+from pyinfra.api import Config, Inventory, State
+from pyinfra.api.exceptions import ConnectError, DeployError
+from pyinfra.connectors.util import make_unix_command_for_host
+from pyinfra.context import ctx_inventory, ctx_state
+
+from operations.util import patches
+
+
+@pytest.fixture
+def state() -> Iterator[State]:
+    hosts = Inventory(([("db1", {"ssh_user": "admin"})], {}))
+    state = State(hosts, Config())
+    with ctx_state.use(state), ctx_inventory.use(hosts):
+        yield state
+
+
+def test_actions_run_in_their_order_when_the_inventory_is_known(state: State) -> None:
+    seen = []
+    patches.after_inventory(lambda: seen.append(len(state.inventory)))
+    patches.after_inventory(lambda: seen.append(0))
+    state.init(Inventory((["a", "b"], {})), Config())
+    assert seen == [2, 0]
+
+
+def test_a_refusal_prints_no_traceback(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    def refuse() -> None:
+        raise DeployError("no")
+
+    monkeypatch.setattr(Hub, "NOT_ERROR", Hub.NOT_ERROR)
+    patches.hide_tracebacks()
+    gevent.spawn(refuse).join()
+    assert capsys.readouterr().err == ""
+
+
+def test_a_script_gets_a_module() -> None:
+    patches.register([Path("/x/script.py")])
+    assert sys.modules.pop("script.py").__file__ == "/x/script.py"
+
+
+def test_an_added_host_has_the_login_of_the_first_one(state: State) -> None:
+    patches.add_host("db2", "192.0.2.2")
+    added = state.inventory.get_host("db2")
+    assert (added.data.ssh_user, added.data.ssh_hostname) == ("admin", "192.0.2.2")
+    assert state.ops[added] == {}
+
+
+def test_a_host_that_is_down_fails_at_once(state: State) -> None:
+    host = state.inventory.get_host("db1")
+    patches.never_connect(host, "timed out")
+    with pytest.raises(ConnectError, match="timed out"):
+        host.connect(raise_exceptions=True)
+
+
+def test_sudo_gets_the_password(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(
+        "pyinfra.connectors.util._ensure_sudo_askpass_set_for_host", lambda *_, **__: "/askpass"
+    )
+    patches.use_sudo_password("s3cret")
+    command = make_unix_command_for_host(state, state.inventory.get_host("db1"), "id", _sudo=True)  # type: ignore[arg-type]
+    assert "s3cret" in command.get_raw_value()
