@@ -1,1 +1,1 @@
-"""The services that run on the members. A deploy copies these packages there."""
+"""The programs that run on the members. A deploy or an upgrade copies these packages there."""

@@ -115,7 +115,7 @@ SECRETS_IN: dict[Any, set[str]] = {
 } | {
     ETCDCTL: {"etcd_root"},
     ("pgbackrest", site_backups.SERVER_CONFIG): {"backup_cipher"},
-    "/var/lib/pgha-upgrade/login": {"etcd_patroni"},
+    "/var/lib/pgha-upgrade/settings": {"etcd_patroni"},
     "/etc/pgha/upgrade.pgpass": {"rewind"},
     CA_FILE: {"ca_certificate"},  # public
     # Database hosts use the repositories through the repository host, without their secrets.

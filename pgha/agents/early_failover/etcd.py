@@ -53,10 +53,10 @@ class Etcd:
         self._headers = {"Authorization": self._post("auth/authenticate", login)["token"]}
         Thread(target=self._watch, args=[self._connections[1]], daemon=True).start()
 
-    def read(self) -> Keys:
+    def read(self, *more: str) -> Keys:
         """Return the current keys. A member without a quorum does not answer."""
         self.has_changed = False
-        ranges = [{"key": self._key(name)} for name in (LOCK, SYNC, CONFIG, SWITCHOVER)]
+        ranges = [{"key": self._key(name)} for name in (LOCK, SYNC, CONFIG, SWITCHOVER, *more)]
         ranges += [
             {"key": self._key(folder), "range_end": self._key(f"{folder[:-1]}0")}  # "0" follows "/"
             for folder in (MEMBERS, VOTES, GATE)

@@ -1,6 +1,6 @@
 """Start the members' own scripts of a major upgrade, wait for them, and remove them.
 
-While clients wait, the members need nothing from this run: templates/upgrade/ has their steps.
+While clients wait, the members need nothing from this run: pgha/agents/upgrade/ has their steps.
 """
 
 from pyinfra import host, state
@@ -79,9 +79,8 @@ def _wait(node: Node, what: str, also_in: str | None = None) -> None:
 
     wait_until(
         what, is_done, units.UNREACHABLE_SECONDS,
-        f"When that host is back, run this again. If it is lost, run {command('upgrade --undo')}"
-        " with"
-        f" --exclude {node.name}.", busy=lambda: last is not None,
+        f"When that host is back, run this again. If it is lost, run {command('upgrade --undo')}.",
+        busy=lambda: last is not None,
     )  # fmt: skip
 
 

@@ -1,16 +1,21 @@
-"""The files with which the members upgrade themselves (templates/upgrade/)."""
+"""The files with which the members upgrade themselves (pgha/agents/upgrade/)."""
 
 import json
+import shlex
+from dataclasses import asdict
 
 from facts.as_owner import AS_OWNER
+from operations.patroni.early_failover import HAS_PYTHON
 from operations.patroni.members import PG_REWIND
-from operations.pgbouncer import DRAIN_SECONDS
 from operations.procedures.restore.members import KEYS
 from operations.util import files
 from operations.util.files import Directory, File
+from pgha.agents import early_failover, upgrade
+from pgha.agents.upgrade.member import Settings
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
 from pgha.secrets import Secrets
+from pgha.systems.platforms import PATRONI_PYTHON
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 
 PG_UPGRADE, SCRIPT = "/usr/local/bin/pgha-pg-upgrade", "/usr/local/sbin/pgha-upgrade"
@@ -53,30 +58,45 @@ def pg_upgrade(old: Node, new: int) -> File:
 
 def of_member(old: Node, secrets: Secrets, plan: MajorPlan) -> list[File | Directory]:
     """Return all files of a member. The plan comes first: it shows that there may be others."""
-    cluster, port = old.cluster, old.cluster.postgresql.port
-    values = {"plan": plan, "data": cluster.postgresql.data_dir}
-    script = files.render(
-        f"upgrade/pgha-upgrade-{'primary' if old.name == plan.primary else 'replica'}.j2",
-        **values, **programs(old, plan.new), work=WORK, as_owner=AS_OWNER,
-        old_data=old_data(cluster), new_data=new_data(cluster), is_keeper=old.name == plan.keeper,
-        cluster_name=cluster.general.name, port=port, drain_seconds=DRAIN_SECONDS,
-        curl=PATRONI_CURL, identity=ServiceIdentity("postgres", old.name),
-        rest_urls=cluster.rest_urls, patroni_config=old.platform.patroni_config,
-        etcd_urls=cluster.etcd_endpoints.split(","), scope=scope(cluster), old_keys=KEYS,
-        passfile=PASSFILE, home=old.platform.postgres_home,
-        primary_login=f"host={cluster.host(plan.primary).address} port={port} user=rewind_user"
-        f" dbname=postgres sslmode=verify-full sslrootcert={CA_FILE} connect_timeout=5",
-        # What names the programs, and runs before the next step of the run can write it again.
-        files=[old.platform.patroni_config, PG_REWIND, ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA],
-    )  # fmt: skip
-    login = {"name": secrets.etcd_patroni_user, "password": secrets.etcd_patroni}
     password = secrets.rewind.replace("\\", "\\\\").replace(":", "\\:")
+    settings = json.dumps(asdict(_settings(old, secrets, plan)), indent=2)
+    script = files.render("upgrade/pgha-upgrade.j2", work=WORK, python=PATRONI_PYTHON)
+    values = {"plan": plan, "data": old.cluster.postgresql.data_dir, "script": SCRIPT}
+    client = files.of_package(early_failover, f"{WORK}/agents")
     return [
         Directory(WORK, mode="700"),
         File(f"{WORK}/plan", plan.text),
-        File(f"{WORK}/login", f"{json.dumps(login)}\n", mode="600"),
+        File(f"{WORK}/settings", f"{settings}\n", mode="600"),
         File(PASSFILE, f"*:*:*:rewind_user:{password}\n", "postgres", "postgres", "600"),
         pg_upgrade(old, plan.new),
-        File(SCRIPT, script, mode="755"),
-        File(UNIT_FILE, files.render("upgrade/pgha-upgrade.service.j2", **values, script=SCRIPT)),
+        *(file for file in client if file.path.endswith(("/etcd.py", "/keys.py"))),
+        *files.of_package(upgrade, f"{WORK}/agents"),
+        File(SCRIPT, script, mode="755", check=HAS_PYTHON),
+        File(UNIT_FILE, files.render("upgrade/pgha-upgrade.service.j2", **values)),
     ]
+
+
+def _settings(old: Node, secrets: Secrets, plan: MajorPlan) -> Settings:
+    cluster, port = old.cluster, old.cluster.postgresql.port
+    identity = ServiceIdentity("postgres", old.name)
+    etcd = {
+        "hosts": cluster.etcd_endpoints.replace("https://", "").split(","),
+        "cacert": CA_FILE, "cert": identity.certificate, "key": identity.key,
+        "username": secrets.etcd_patroni_user, "password": secrets.etcd_patroni,
+    }  # fmt: skip
+    return Settings(
+        name=old.name, primary=plan.primary, keeper=plan.keeper, old_system=plan.system,
+        data=cluster.postgresql.data_dir, old_data=old_data(cluster), new_data=new_data(cluster),
+        **programs(old, plan.new), port=port, rest_urls=cluster.rest_urls,
+        primary_login=f"host={cluster.host(plan.primary).address} port={port} user=rewind_user"
+        f" dbname=postgres sslmode=verify-full sslrootcert={CA_FILE} connect_timeout=5",
+        patroni={
+            "namespace": cluster.patroni.namespace, "scope": cluster.general.name, "etcd3": etcd,
+        },
+        patronictl=["patronictl", "-c", old.platform.patroni_config],
+        curl=[*shlex.split(PATRONI_CURL), "--cert", identity.certificate, "--key", identity.key],
+        environment=[f"HOME={old.platform.postgres_home}", f"PGPASSFILE={PASSFILE}"],
+        as_owner=AS_OWNER, old_keys=[*KEYS],
+        # What names the programs, and runs before the next step of the run can write it again.
+        files=[old.platform.patroni_config, PG_REWIND, ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA],
+    )  # fmt: skip
