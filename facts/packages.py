@@ -57,6 +57,23 @@ class AvailablePackages(Fact[dict[str, str]]):
         return {name: version for name, version in pairs if version != "(none)"}
 
 
+class AptRemovals(Fact[list[str]]):
+    """Return the installed packages that apt would remove to install others."""
+
+    default = list
+
+    @override
+    def command(self, names: list[str]) -> StringCommand:
+        return StringCommand(
+            "LC_ALL=C apt-get -s install --no-install-recommends", *map(QuoteString, names),
+            "2>/dev/null | awk '$1 == \"Remv\" { print $2 }'",
+        )  # fmt: skip
+
+    @override
+    def process(self, output: list[str]) -> list[str]:
+        return output
+
+
 class PackageUpdates(Fact[list[Update] | None]):
     """Return the installed packages that have a newer version, or None if that is unknown.
 

@@ -106,7 +106,7 @@ def install(node: Node, names: list[str]) -> Commands:
 
 
 def _refuse_unavailable(node: Node, missing: list[str]) -> None:
-    """Refuse (ClusterError) to install anything if a package is too old or does not exist."""
+    """Refuse (ClusterError) to install anything if a package is too old, unknown or conflicts."""
     platform = node.platform
     available = read(AvailablePackages, family=platform.family, names=missing)
     refuse_old(node.name, platform, available)
@@ -124,6 +124,8 @@ def _refuse_unavailable(node: Node, missing: list[str]) -> None:
             f"the package repositories of {node.name} do not have {', '.join(unknown)}",
             "Correct packages_source, or the names in postgresql_packages.",
         )
+    if platform.is_debian:
+        apt.refuse_removals(node.name, missing)
 
 
 @operation("Hold package versions")

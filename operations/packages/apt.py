@@ -4,12 +4,14 @@ import re
 
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.packages import AptSources
+from facts.packages import AptRemovals, AptSources
 from operations import Commands
 from operations.util import files
 from operations.util.files import File
 from operations.util.reading import read
 from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.text import listed
 
 # Waits up to ten minutes for another apt, such as a new host's first daily update. apt itself waits
 # only for dpkg's lock, not for the locks of its package lists and its cache.
@@ -21,6 +23,7 @@ APT = (
     ' case $output in *"Could not get lock"*) sleep 1;; *) break;; esac;'
     ' done; echo "$output" >&2; return 1; };'
 )
+INSTALL = "apt install -y --no-remove --no-install-recommends"
 # Without this file, Debian's server package creates and starts a cluster of its own.
 NO_MAIN_CLUSTER = File(
     "/etc/postgresql-common/createcluster.conf",
@@ -56,7 +59,17 @@ def install(names: list[str], or_hint: str) -> Commands:
     if units:
         yield StringCommand("systemctl mask", *units)
     packages = map(QuoteString, names)
-    yield StringCommand(f"{APT} apt install -y --no-install-recommends", *packages, or_hint)
+    yield StringCommand(f"{APT} {INSTALL}", *packages, or_hint)
+
+
+def refuse_removals(name: str, packages: list[str]) -> None:
+    """Refuse (ClusterError) an installation that conflicts with what a host has."""
+    if removed := read(AptRemovals, names=packages):
+        raise ClusterError(
+            f"cannot install the cluster's packages on {name}: apt would remove {listed(removed)}",
+            f"If the host can do without, run `sudo apt-get remove {' '.join(removed)}` there."
+            ' See "A package conflicts" in docs/troubleshooting.md.',
+        )
 
 
 def _add_pgdg(node: Node) -> Commands:
@@ -68,8 +81,7 @@ def _add_pgdg(node: Node) -> Commands:
     if {*read(AptSources, suite=suite)} - {PGDG_SOURCES}:
         return
     # The distribution's own, signed postgresql-common contains PGDG's key.
-    yield StringCommand(f"{APT} apt update && apt install -y --no-install-recommends"
-                        " postgresql-common ca-certificates")  # fmt: skip
+    yield StringCommand(f"{APT} apt update && {INSTALL} postgresql-common ca-certificates")
     url = node.cluster.packages.pgdg_apt_url
     content = files.render("system/pgdg.sources.j2", url=url, suite=suite, keyring=PGDG_KEYRING)
     yield from files.write([File(PGDG_SOURCES, content)])

@@ -141,7 +141,11 @@ class FakeHost:
         self, name: str, facts: Mapping[str, Any], cluster: Cluster, outcome: Outcome
     ) -> None:
         self.name, self.cluster, self.outcome = name, cluster, outcome
-        usual: dict[str, Any] = {"InstalledPackages": {}, "AvailablePackages": {}}
+        usual: dict[str, Any] = {
+            "InstalledPackages": {},
+            "AvailablePackages": {},
+            "AptRemovals": [],
+        }
         # Read only while an operation waits.
         waiting = {"PatroniCluster": None, "LastError": Cause(), "ProcessedBytes": 0}
         self.facts = {**usual, **waiting, **deepcopy(dict(facts))}
