@@ -82,7 +82,7 @@ def of(node: Node) -> dict[str, Traces]:
              "/usr/local/sbin/pgha-*", "/etc/ssh/ssh_config.d/*-pgha*", system.SYSCTL,
              system.JOURNALD, system.LOGIND, system.WATCHDOG, *system.UPDATE_TOOLS,
              apt.NO_MAIN_CLUSTER.path, apt.PGDG_SOURCES),
-            ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY),
+            ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY, f"{home}/pgha-upgrade.log"),
         ),
     }  # fmt: skip
 

@@ -77,13 +77,23 @@ def test_the_test_finds_what_would_fail() -> None:
     assert "no test of the upgrade to PostgreSQL 18 has passed" in pgha(*MAJOR, *CONFIRM, status=1)
     primary, started = bed.primary(), "SELECT pg_postmaster_start_time()"
     before = bed.sql(primary, started)
-    bed.sql(primary, "\\c app\nCREATE TABLE handlers (handler regproc); SELECT pg_switch_wal();")
-    pgha("backup")
+    bed.sql(primary, "\\c app\nCREATE TABLE handlers (handler regproc)")
     output = pgha(*MAJOR, "--test", status=1)
     bed.sql(primary, "\\c app\nDROP TABLE handlers")
     assert "public.handlers.handler" in output
     assert "no test of the upgrade" in pgha(*MAJOR, *CONFIRM, status=1)
     assert bed.sql(primary, started) == before
+
+
+def test_the_test_shows_the_first_error_and_keeps_the_logs() -> None:
+    make_upgradable()
+    unknown = "UPDATE pg_class SET reloptions = '{unknown=1}' WHERE relname = 'orders'"
+    bed.sql(bed.primary(), f"\\c app\n{unknown}")
+    output = pgha(*MAJOR, "--test", status=1)
+    bed.sql(bed.primary(), "\\c app\nALTER TABLE orders RESET (unknown)")
+    assert 'in the database "app": ERROR: unrecognized parameter "unknown"' in output
+    (log,) = re.findall(r"all logs of pg_upgrade: (\S+)", output)
+    assert "unrecognized parameter" in bed.on("pgbackrest", f"cat {log}")
 
 
 def test_the_test_names_statements_whose_plan_changes() -> None:
@@ -94,7 +104,6 @@ def test_the_test_names_statements_whose_plan_changes() -> None:
         connection.execute(SELF_JOIN)
         connection.execute("""SELECT * FROM "Zoë's table" -- \\! echo $(id)""")
     make_upgradable()
-    pgha("backup")
     output = pgha(*MAJOR, "--test")
     assert re.search(r"from PostgreSQL 17\.\d+ to 18\.\d+: passed", output)
     assert re.search(r"1 of \d+ statements have another plan", output)
@@ -137,11 +146,11 @@ def wait_for_state(host: str, state: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("action", "state"), [("script", "waiting"), ("script", "upgrading"), ("host", "upgrading")]
+    ("action", "step"), [("script", "waiting"), ("script", "upgrading"), ("host", "upgrading")]
 )
-def test_a_fault_before_the_commit_leaves_the_old_cluster(action: str, state: str) -> None:
+def test_a_fault_before_the_commit_leaves_the_old_cluster(action: str, step: str) -> None:
     with writing_to_17():
-        wait_for_state(kill_run_and(action, state), "failed")
+        wait_for_state(kill_run_and(action, step), "failed")
         bed.wait_until("a healthy cluster, without any help", bed.TARGET.is_healthy)
     assert version() == 17
     assert "is not finished" in pgha("deploy", status=1)
@@ -193,7 +202,7 @@ def test_the_same_command_continues_a_killed_run() -> None:
 def test_the_way_back_without_the_lost_primary() -> None:
     lost = bed.primary()
     bed.docker("kill", bed.container(lost))
-    pgha("upgrade", "--undo", "--exclude", lost, *CONFIRM, status=1)  # the checks miss that host
+    pgha("upgrade", "--undo", *CONFIRM, status=1)  # the checks miss that host
     assert version() == 17
     assert len(streaming()) == 1
     bed.docker("start", bed.container(lost))

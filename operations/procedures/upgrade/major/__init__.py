@@ -20,6 +20,7 @@ from operations import (
 from operations.patroni import dynamic_config, failover_slots
 from operations.postgresql import databases
 from operations.procedures import switchover
+from operations.procedures.restore import recover
 from operations.procedures.upgrade.major import members, trial, way_back
 from operations.util import selinux
 from operations.util.wait import wait_for_all
@@ -39,6 +40,7 @@ def try_on_copy(node: Node, version: int) -> None:
         packages.deploy(at_version(node, version))
     run.barrier("test the upgrade")
     if node.is_repository:
+        recover.flush_wal(node=node)  # the copy gets what the user has just corrected
         trial.upgrade_copy(node=node, version=version)
 
 

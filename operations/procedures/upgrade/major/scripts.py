@@ -22,6 +22,7 @@ PG_UPGRADE, SCRIPT = "/usr/local/bin/pgha-pg-upgrade", "/usr/local/sbin/pgha-upg
 UNIT_FILE, PASSFILE = f"/etc/systemd/system/{UNIT}", "/etc/pgha/upgrade.pgpass"
 # In the primary's data directory: replicas read it as pg_rewind would, with that role's privileges.
 BUNDLE = "pgha-upgrade.tar.gz"
+LOG = "pgha-upgrade.log"  # of the last pg_upgrade that has failed, in the home of postgres
 
 
 def old_data(cluster: Cluster) -> str:
@@ -51,7 +52,7 @@ def programs(old: Node, new: int) -> dict[str, str]:
 def pg_upgrade(old: Node, new: int) -> File:
     content = files.render(
         "upgrade/pgha-pg-upgrade.j2", **programs(old, new), socket_dir=SOCKET_DIR,
-        port=old.cluster.postgresql.port, bundle=BUNDLE,
+        port=old.cluster.postgresql.port, bundle=BUNDLE, log=LOG,
     )  # fmt: skip
     return File(PG_UPGRADE, content, mode="755")
 
