@@ -6,12 +6,14 @@ REASSIGN OWNED does not help: it also gives away other databases, and refuses to
 
 from pgha.sql import Statement, literal, name_of
 
-# What is left out belongs to an extension, or follows the owner of its table.
+# What is left out belongs to an extension, or follows the owner of its table. The function of an
+# event trigger runs as the role that has fired it, so its owner could become a superuser.
 _OWNED = """
 SELECT object.* FROM (
     SELECT 'pg_class'::regclass, oid, relnamespace FROM pg_class
     WHERE relowner = {old} AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S')
-    UNION ALL SELECT 'pg_proc'::regclass, oid, pronamespace FROM pg_proc WHERE proowner = {old}
+    UNION ALL SELECT 'pg_proc'::regclass, oid, pronamespace FROM pg_proc
+    WHERE proowner = {old} AND prorettype <> 'event_trigger'::regtype
     UNION ALL SELECT 'pg_type'::regclass, oid, typnamespace FROM pg_type
     WHERE typowner = {old} AND typtype IN ('c', 'd', 'e', 'r')
     UNION ALL SELECT 'pg_namespace'::regclass, oid, oid FROM pg_namespace WHERE nspowner = {old}
@@ -19,7 +21,7 @@ SELECT object.* FROM (
     WHERE lomowner = {old}) AS owned (class, id, place),
 pg_identify_object(class, id, 0) AS object
 WHERE (id >= 16384 OR place = 0) AND {only} AND place NOT IN (
-    SELECT oid FROM pg_namespace WHERE nspname ~ '^pg_')
+    SELECT oid FROM pg_namespace WHERE nspname ~ '^(pg_|pgha_import)')
 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = class AND objid = id AND objsubid = 0
     AND (deptype IN ('e', 'i') OR deptype = 'a' AND object.type = 'sequence'))
 """

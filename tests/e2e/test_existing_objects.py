@@ -44,7 +44,9 @@ def adopted(deployed: None) -> bed.Run:
         " CREATE DATABASE crm TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de-DE'"
         " IS_TEMPLATE true;\n"
         "\\connect crm\n"
-        "CREATE TABLE customer AS SELECT 7 AS id; GRANT SELECT ON customer TO zabbix",
+        "CREATE TABLE customer AS SELECT 7 AS id; GRANT SELECT ON customer TO zabbix;"
+        " CREATE FUNCTION on_ddl() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';"
+        " CREATE FUNCTION seven() RETURNS int RETURN 7",
     )
     error = refusal(ROLES, DATABASES)
     assert "the role zabbix exists, and the secrets do not contain its password" in error
@@ -62,6 +64,12 @@ def test_a_role_and_a_database_are_adopted_with_their_users(
     assert query("app", "UPDATE customer SET id = 8 RETURNING id", "crm") == "8"
     assert query("jane.doe", "SELECT id FROM customer", "crm") == "8"
     assert bed.deploy(*page(ROLES, DATABASES)).changes == []
+
+
+def test_the_function_of_an_event_trigger_stays_with_the_superuser(adopted: bed.Run) -> None:
+    owner = "SELECT proowner::regrole::text FROM pg_proc WHERE proname = '{}'"
+    owners = [query("app", owner.format(name), "crm") for name in ("seven", "on_ddl")]
+    assert owners == ["app", "postgres"]
 
 
 def test_text_is_sorted_as_the_documentation_says(adopted: bed.Run, cluster: None) -> None:
