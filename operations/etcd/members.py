@@ -13,7 +13,7 @@ So a member without data stays down until `join_or_restart` has replaced it with
 
 from dataclasses import dataclass
 
-from pyinfra import host
+from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
 from facts.etcd import EtcdMembers, EtcdVotes
@@ -199,6 +199,9 @@ def _start_mode(node: Node, paths: _Paths, current: ComponentState) -> EtcdStart
         if members is None:
             others = [member for member in node.cluster.etcd_members if member != node.host]
             local |= {member.name: _read_local(member, paths) for member in others}
+        # In a preview, a new host has neither etcdctl nor a certificate yet.
+        for name in () if state.is_executing else [name for name in local if local[name].formed]:
+            members = members or read(EtcdMembers, on=name, endpoints=node.cluster.etcd_endpoints)
     return etcd_start(node.name, local, members)
 
 
