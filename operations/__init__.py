@@ -9,6 +9,7 @@ from pyinfra import api
 
 from operations.util.errors import report_errors
 from operations.util.reading import forget
+from pgha.errors import ClusterError
 
 P = ParamSpec("P")
 
@@ -34,7 +35,7 @@ def operation(title: str) -> Callable[[Callable[P, Commands | None]], Callable[P
                 for command in function(*arguments, **options) or ():
                     forget()
                     try:
-                        yield command
+                        yield from _with_errors(command)
                     finally:
                         forget()
 
@@ -48,3 +49,22 @@ def operation(title: str) -> Callable[[Callable[P, Commands | None]], Callable[P
         return call
 
     return decorate
+
+
+def _with_errors(command: Any) -> Commands:
+    """Raise a function's ClusterError afterwards: pyinfra would only say that it has failed."""
+    errors = list[ClusterError]()
+    if isinstance(command, api.FunctionCommand):
+        function = command.function
+
+        @wraps(function)
+        def call(*arguments: object) -> None:
+            try:
+                function(*arguments)
+            except ClusterError as error:
+                errors.append(error)
+
+        command.function = call
+    yield command
+    if errors:
+        raise errors[0]

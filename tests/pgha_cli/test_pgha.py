@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 from pgha.inventory import user_files
-from tests.support.clusters import ROOT
+from pgha.secrets import store
+from tests.support.clusters import ROOT, SECRETS
 from tests.support.home import Home
 
 FAKE = str(ROOT / "tests" / "inventories" / "fake.py")
@@ -50,6 +51,13 @@ def test_a_deploy_prints_its_phases_and_the_result(home: Home) -> None:
     assert (home.path / ".ssh/known_hosts").exists(), "without it, pyinfra cannot connect"
     (log,) = home.path.glob(".local/state/pgha/*/*.log")
     assert "Starting operation: Install packages" in log.read_text()
+
+
+def test_a_file_that_cannot_be_written_is_named(home: Home) -> None:
+    (home.path / "inventory.py").write_text(HOSTS)
+    store.create(SECRETS, home.path / "secrets.yml")
+    (home.path / "app.key").touch()
+    assert "could not create app.key: File exists" in home.refused("client-certificate", "app")
 
 
 def test_a_failure_begins_with_the_error_and_names_the_log(home: Home) -> None:
