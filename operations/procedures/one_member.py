@@ -6,15 +6,17 @@ from operations import preflight, sessions
 from operations.util.screen import confirm, warn
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.safety import without_copy
+from pgha.safety import leader, without_copy
 
 
 def restart(cluster: Cluster, name: str) -> NoReturn:
     sessions.require_host(cluster, name, "postgres")
     sessions.member(name)
     members = preflight.survey().members
+    # Without a primary, no replica can stream.
+    usual = ("running", "unreachable", "streaming" if leader(members) else "in archive recovery")
     for other in members:
-        if other.name != name and other.state not in ("running", "streaming", "unreachable"):
+        if other.name != name and other.state not in usual:
             raise ClusterError(
                 f"cannot restart {name}, because {other.name} is {other.state}",
                 "Repair that member first: see `pgha check`.",

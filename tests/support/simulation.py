@@ -110,7 +110,8 @@ class Simulation:
             return PatroniMember(PREFIX + name, "replica", "unreachable")
         if name == self.primary:
             return replace(member, role="leader", state="running")
-        return member if self.primary else replace(member, role="replica", state="running")
+        alone = replace(member, role="replica", state="in archive recovery")
+        return member if self.primary else alone
 
     def Unfinished(self, host: str, **__: Any) -> Work:
         is_adopting = "not-adopted" in (self.adoption or {}).get(host, ())
