@@ -5,7 +5,7 @@
     pyinfra inventory.py day2/destroy.py -y --data delete_backups=yes \\
         --data confirm="<cluster name> and its backups"
 
-The backups stay unless both options say otherwise. Leave out lost hosts with --exclude. If a run is
+The backups stay unless both options say otherwise. It continues without lost hosts. If a run is
 interrupted, the same command continues it.
 """
 

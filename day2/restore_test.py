@@ -1,6 +1,6 @@
 """Restore the newest backup into a temporary directory on the repository host, and check it.
 
-    pyinfra inventory.py day2/restore_test.py -y --limit pgbackrest
+    pyinfra inventory.py day2/restore_test.py -y
 
 The cluster is not affected, and the restored copy is deleted. A timer runs the same test every
 week.

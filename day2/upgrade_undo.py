@@ -3,7 +3,7 @@
     pyinfra inventory.py day2/upgrade_undo.py --dry
     pyinfra inventory.py day2/upgrade_undo.py -y --data confirm=<cluster name>
 
-It says first which writes these are. Exclude a lost member with --exclude. If a run is interrupted,
+It says first which writes these are. It continues without a lost member. If a run is interrupted,
 the same command continues it.
 """
 

@@ -4,6 +4,7 @@ Firewalls and NAT forget idle connections, and a command on such a connection ne
 """
 
 import os
+import re
 from collections.abc import Callable
 from getpass import getpass
 from pathlib import Path
@@ -45,6 +46,7 @@ def configure(config: Any) -> None:
 
 
 def give_up(other: Host, reason: str) -> None:
+    reason = re.sub(r"^Could not connect \((?:\[Errno \w+\] )?(.*)\)$", r"\1", reason)
     down()[other.name] = reason
     facts.DOWN.add(other.name)
     patches.never_connect(other, reason)

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+import subprocess
 from dataclasses import dataclass
 
 import pytest
@@ -10,6 +11,7 @@ from chaos.catalogue import CUT_POWER
 from pgha.tasks import NONE, TASKS
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import archive_wal
 from tests.e2e.support.moving import start_small_source
 from tests.e2e.support.upgrading import pgha
 from tests.support.matrix import CONDITIONS, OWN_REFUSALS, USES, Condition
@@ -24,13 +26,12 @@ LAST = (
 # These pass the gate, and then find nothing to do in this cluster.
 NOTHING_TO_DO = {
     "live": "has no monitoring",
-    "export-monitoring": "monitoring_networks",
     "site switch": "has no other site",
     "site promote": "has no other site",
     "clone": "clone_source",
-    "upgrade --test": "19",
-    "upgrade --keep": "no upgrade",
-    "upgrade --undo": "no upgrade",
+    "upgrade --test": "have no PostgreSQL 19",
+    "upgrade --keep": "takes part in a major upgrade",
+    "upgrade --undo": "takes part in a major upgrade",
 }
 
 
@@ -61,6 +62,7 @@ def outage(request: pytest.FixtureRequest) -> Outage:
     primary, given = bed.primary(), CONDITIONS[request.param]
     replicas = [node for node in bed.NODES if node != primary]
     bed.sql(primary, "\\c app\nCREATE TABLE orders AS SELECT 7 AS id")
+    archive_wal()
     host = {"replica down": replicas[0], "primary down": primary}.get(request.param, given.down)
     source = start_small_source(replicas[1])
     if host == primary:  # it commits alone first, so that no member is promoted
@@ -75,15 +77,16 @@ def outage(request: pytest.FixtureRequest) -> Outage:
 
 
 @pytest.mark.parametrize("name", [*(name for name in TASKS if name not in LAST), *LAST])
-def test_a_task_works_or_is_refused(outage: Outage, name: str, tmp_path, monkeypatch) -> None:
-    monkeypatch.chdir(tmp_path)  # some commands write files
+def test_a_task_works_or_is_refused(outage: Outage, name: str) -> None:
     task, use, given = TASKS[name], USES[name], outage.given
     is_needed = not given.groups.isdisjoint(task.needs)
     own = OWN_REFUSALS.get((name, outage.name), "").replace(given.down, "").split("@")[0]
     if is_needed or task.obstacles(given.state) != NONE:
         assert outage.host in refusal(outage, name)
-    elif cause := own or NOTHING_TO_DO.get(name):
-        assert cause in refusal(outage, name)
+    elif own:
+        assert own in refusal(outage, name)
+    elif name in NOTHING_TO_DO:
+        assert NOTHING_TO_DO[name] in pgha(*outage.words(name), status=1)
     elif name == "failover" and given.state == NONE:
         assert "is the primary" in refusal(outage, name)
     else:
@@ -115,7 +118,8 @@ def refusal(outage: Outage, name: str) -> str:
 
 
 def wait_until_settled(outage: Outage, name: str) -> None:
-    """Wait until the members that are left are healthy again."""
+    """Remove what commands write beside the inventory, and wait until the members are healthy."""
+    subprocess.run(["rm", "-rf", "app.key", "app.crt", "prometheus"], cwd=bed.ROOT / "inventories")
     if name == "destroy" or (outage.given.state != NONE and name != "failover"):
         return
     replicas = len({*bed.NODES} - {outage.host}) - 1

@@ -1,0 +1,72 @@
+"""Commands work if sudo needs a password, and ask for it once."""
+
+import os
+import pty
+import subprocess
+from contextlib import suppress
+
+import pytest
+
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.moving import PGHA, pgha
+
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("with_password")]
+PASSWORD, CLUSTER = "a 'secret' $word", ("-c", "inventories/docker.py")
+# One for each way to a host: a script, a program with input, and one after the gate.
+COMMANDS = {
+    "status": "Leader",
+    "switchover -y": "Leader",
+    "psql -Atc TABLE/**/pg_am": "btree",
+    "logs node1 -n 50": "node1",
+    "backup incr": "completed successfully",
+    "import --status": "there is no import",
+}
+
+
+@pytest.fixture(scope="module")
+def with_password(deployed: None) -> None:
+    for host in bed.HOSTS:
+        bed.on(
+            host, "chpasswd && sed -i s/NOPASSWD:// /etc/sudoers.d/*", stdin=f"deploy:{PASSWORD}"
+        )
+
+
+def at_a_terminal(*arguments: str) -> str:
+    """Return the screen of a user who answers each question for a password."""
+    terminal, program = pty.openpty()
+    command = ["setsid", "-wc", *PGHA, *arguments]
+    with subprocess.Popen(command, stdin=program, stdout=program, stderr=program) as process:
+        os.close(program)
+        screen, answers = "", 0
+        with suppress(OSError):  # at the end
+            while text := os.read(terminal, 4096):
+                screen += text.decode(errors="replace")
+                if screen.count("sudo password: ") + screen.count("password for deploy") > answers:
+                    answers += bool(os.write(terminal, f"{PASSWORD}\n".encode()))
+        process.wait(deadlines.DEPLOY)
+    os.close(terminal)
+    assert answers == 1, screen
+    return screen
+
+
+@pytest.mark.parametrize(("command", "result"), COMMANDS.items())
+def test_a_terminal_is_asked_once(command: str, result: str) -> None:
+    screen = at_a_terminal(*CLUSTER, *command.split())
+    assert result in screen
+    assert PASSWORD not in screen
+
+
+@pytest.mark.parametrize(("command", "result"), COMMANDS.items())
+def test_a_script_sets_a_variable(command: str, result: str) -> None:
+    status = int(command.startswith("import"))
+    assert result in pgha(*CLUSTER, *command.split(), status=status, PGHA_SUDO_PASSWORD=PASSWORD)
+
+
+@pytest.mark.parametrize("command", ["status", "psql -c SELECT", "deploy -y"])
+def test_without_the_password_the_hint_names_the_variable(command: str) -> None:
+    assert "PGHA_SUDO_PASSWORD" in pgha(*CLUSTER, *command.split(), status=1)
+
+
+def test_a_wrong_password_is_named() -> None:
+    assert "did not accept" in pgha(*CLUSTER, "status", status=1, PGHA_SUDO_PASSWORD="wrong")
