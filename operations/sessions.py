@@ -19,6 +19,7 @@ from pyinfra.context import ctx_config, ctx_host, ctx_inventory, ctx_state
 from operations import preflight, run
 from operations.preflight import hosts
 from operations.util import connection
+from operations.util.patches import ASKPASS
 from operations.util.screen import Screen
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -30,8 +31,6 @@ CONNECT_SECONDS = 5
 NEEDS_PASSWORD, NO_LOGIN = 77, 255  # exit statuses
 # On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
 CLEAN = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE"
-# The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
-ASKPASS = "IFS= read -r P; export P SUDO_ASKPASS=/usr/bin/printenv; exec sudo -A -p P"
 
 Process: TypeAlias = "subprocess.Popen[bytes]"
 

@@ -2,17 +2,22 @@
 
 import sys
 from collections.abc import Callable, Iterable
+from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 from gevent.hub import Hub
 from pyinfra import inventory, state
-from pyinfra.api import Host
+from pyinfra.api import Host, StringCommand
 from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors.ssh import SSHConnector
+from pyinfra.connectors.util import make_unix_command
 from pyinfra.context import ctx_state
+
+# The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
+ASKPASS = "IFS= read -r P; export P SUDO_ASKPASS=/usr/bin/printenv; exec sudo -A -p P"
 
 
 def after_inventory(action: Callable[[], object]) -> None:
@@ -60,5 +65,19 @@ def never_connect(host: Host, reason: str = "") -> None:
 
 
 def use_sudo_password(password: str) -> None:
+    """Give sudo a password. Over SSH, pyinfra would put it into each command line."""
     for host in inventory:
         host.connector_data["prompted_sudo_password"] = password
+        if isinstance(host.connector, SSHConnector):
+            vars(host.connector)["run_shell_command"] = partial(_run, host.connector, password)
+
+
+def _run(connector: SSHConnector, password: str, command: Any, **options: Any) -> Any:
+    if options.pop("_sudo", False):
+        stdin = options.get("_stdin") or []
+        lines = stdin.readlines() if hasattr(stdin, "readlines") else stdin
+        options["_stdin"] = [password, *([lines] if isinstance(lines, str) else lines)]
+        inner = {key: options.pop(key) for key in ("_env", "_shell_executable") if key in options}
+        command = StringCommand(ASKPASS, "-H", make_unix_command(command, **inner))
+        options.pop("_sudo_password", None)
+    return SSHConnector.run_shell_command(connector, command, **options)

@@ -3,6 +3,7 @@
 import os
 import pty
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
@@ -66,6 +67,19 @@ def test_a_script_sets_a_variable(command: str, result: str) -> None:
 @pytest.mark.parametrize("command", ["status", "psql -c SELECT", "deploy -y"])
 def test_without_the_password_the_hint_names_the_variable(command: str) -> None:
     assert "PGHA_SUDO_PASSWORD" in pgha(*CLUSTER, *command.split(), status=1)
+
+
+def test_a_deploy_writes_files_and_keeps_the_password_out_of_command_lines() -> None:
+    watch = "while [ ! -e /run/done ]; do cat /proc/[0-9]*/cmdline; sleep 0.1; done 2>/dev/null"
+    with ThreadPoolExecutor() as pool:
+        seen = pool.submit(bed.on, "haproxy", f"{watch} | tr '\\0' ' '", timeout=deadlines.DEPLOY)
+        try:
+            bed.on("haproxy", "echo '# by hand' >>/etc/haproxy/haproxy.cfg")
+            pgha(*CLUSTER, "deploy", "-y", "--phases", "haproxy", PGHA_SUDO_PASSWORD=PASSWORD)
+        finally:
+            bed.on("haproxy", "touch /run/done")
+    assert ("sudo -A" in seen.result(), "$word" in seen.result()) == (True, False)
+    assert "by hand" not in bed.on("haproxy", "cat /etc/haproxy/haproxy.cfg")
 
 
 def test_a_wrong_password_is_named() -> None:

@@ -3,13 +3,14 @@
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import gevent
 import pytest
 from gevent.hub import Hub
-from pyinfra.api import Config, Inventory, State
+from pyinfra.api import Config, Inventory, State, StringCommand
 from pyinfra.api.exceptions import ConnectError, DeployError
-from pyinfra.connectors.util import make_unix_command_for_host
+from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.context import ctx_inventory, ctx_state
 
 from operations.util import patches
@@ -62,10 +63,12 @@ def test_a_host_that_is_down_fails_at_once(state: State) -> None:
         host.connect(raise_exceptions=True)
 
 
-def test_sudo_gets_the_password(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
-        "pyinfra.connectors.util._ensure_sudo_askpass_set_for_host", lambda *_, **__: "/askpass"
-    )
+def test_sudo_gets_the_password_from_stdin(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
+    def sent(_: object, command: StringCommand, **options: Any) -> tuple[str, object]:
+        return command.get_raw_value(), options
+
+    monkeypatch.setattr(SSHConnector, "run_shell_command", sent)
     patches.use_sudo_password("s3cret")
-    command = make_unix_command_for_host(state, state.inventory.get_host("db1"), "id", _sudo=True)  # type: ignore[arg-type]
-    assert "s3cret" in command.get_raw_value()
+    connector: Any = state.inventory.get_host("db1").connector
+    command, options = connector.run_shell_command(StringCommand("cat"), _sudo=True, _stdin="a")
+    assert (command, options) == (f"{patches.ASKPASS} -H sh -c cat", {"_stdin": ["s3cret", "a"]})
