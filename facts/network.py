@@ -23,7 +23,7 @@ wait
 class ConnectionErrors(Fact[dict[str, str] | None]):
     """Return why TCP connections fail, by target; a target that accepts one is left out.
 
-    + targets: such as "10.0.0.11:2379"; all are tried in parallel
+    + targets: such as "192.0.2.11:2379"; all are tried in parallel
     + seconds: how long all of them together may take, or a tenth of a second each if that is more
     """
 

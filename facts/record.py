@@ -63,6 +63,6 @@ def _from_files(values: dict[str, str]) -> Record:
 
 
 def _address_and_port(text: str) -> tuple[str, int | None]:
-    """Split an address or URL such as https://10.0.0.11:2380."""
+    """Split an address or URL such as https://192.0.2.11:2380."""
     address, _, port = text.rpartition("/")[2].partition(":")
     return address, int(port) if port.isdigit() else None

@@ -49,7 +49,7 @@ class FirewallRule:
 
 
 def cidrs(hosts: Iterable[Host]) -> tuple[str, ...]:
-    """Return the addresses of hosts as networks, such as 10.0.0.11/32."""
+    """Return the addresses of hosts as networks, such as 192.0.2.11/32."""
     return tuple(f"{host.address}/32" for host in hosts)
 
 

@@ -13,7 +13,7 @@ from facts.old_host import HostBeforeAdoption
 from operations import sessions
 from operations.util import files
 from pgha.errors import ClusterError
-from pgha.inventory import is_host_address
+from pgha.inventory import examples, is_host_address
 from pgha.procedures.adopt import OldHost, refusals
 from pgha.procedures.adopt.settings import settings
 from pgha.settings.literals import wrapped
@@ -27,8 +27,9 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
     """
     if not is_host_address(address):
         raise ClusterError(f"--from cannot be {address!r}", "Use the IPv4 address of the host.")
+    examples.refuse([address], "--from")
     missing = [key for key in ("haproxy", "backup", "clients", "user") if not given[key]]
-    if missing and not asks:  # `pgha new` would write examples, and the preview would connect there
+    if missing and not asks:  # `pgha new` would write examples
         raise click.UsageError(f"Add --{', --'.join(missing)}.")
     user = given["user"] or click.prompt(new.QUESTIONS["user"], err=True)
     old = _read(address, user)

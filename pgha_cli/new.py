@@ -10,6 +10,7 @@ import click
 
 from operations.util import files
 from pgha.errors import ClusterError
+from pgha.inventory.examples import BACKUP, DATABASE, HAPROXY
 
 NAME = re.compile(r"[a-z][a-z0-9-]{0,49}")
 TARGETS = {
@@ -19,9 +20,9 @@ TARGETS = {
 }
 # What the files contain if nothing is given.
 EXAMPLES: dict[str, Any] = {
-    "database": ["10.0.0.11", "10.0.0.12", "10.0.0.13"],
-    "haproxy": ["10.0.0.31"],
-    "backup": "10.0.0.41",
+    "database": DATABASE,
+    "haproxy": [HAPROXY],
+    "backup": BACKUP,
     "clients": ["10.0.0.0/8"],
     "user": "deploy",
 }
@@ -66,7 +67,8 @@ def _answer(key: str, given: str | None, example: Any, asks: bool) -> Any:
     """Return what an option has given, what the user types, or the example."""
     if given is None and asks:
         default = " ".join(example) if isinstance(example, list) else example
-        given = click.prompt(QUESTIONS[key], default=default, err=True)
+        is_made_up = example in (DATABASE, [HAPROXY], BACKUP)
+        given = click.prompt(QUESTIONS[key], default=None if is_made_up else default, err=True)
     if given is None:
         return example
     words = re.split(r"[\s,]+", given.strip())

@@ -51,7 +51,7 @@ def _stopped_on_purpose(node: Node, errors: Collection[str]) -> list[str]:
 
 
 def ports_to_try(cluster: Cluster, source: Host, names: Sequence[str]) -> list[str]:
-    """Return the ports of the other hosts in `names`, such as "10.0.0.11:2379"."""
+    """Return the ports of the other hosts in `names`, such as "192.0.2.11:2379"."""
     return [
         _port(target, rule)
         for target in cluster.hosts

@@ -1,5 +1,6 @@
 """The hosts of a run: those that its task uses, without those that are down."""
 
+import os
 import time
 
 import gevent
@@ -12,6 +13,8 @@ from operations.util import connection, patches
 from operations.util.errors import report_errors
 from operations.util.screen import tell
 from pgha.errors import ClusterError
+from pgha.inventory import examples
+from pgha.secrets import store
 from pgha.tasks import command
 from pgha.text import listed
 
@@ -31,6 +34,7 @@ def choose() -> None:
         return
     known = {each.name: each for each in run.cluster().hosts}
     used = [h for h in selected if h.name not in known or known[h.name].groups & {*task.uses}]
+    _refuse_examples(selected[0])
     _connect(used, is_hasty=task.name == "status")
     down = connection.down()
     if not any(each.connected for each in used):
@@ -46,6 +50,14 @@ def choose() -> None:
         state.limit_hosts = [each for each in used if each.connected]
     for name, reason in down.items() if task.name not in ("status", "check") else ():
         tell(f"{name} is down, so this continues without it: {reason}")
+
+
+def _refuse_examples(first: Connection) -> None:
+    """Refuse an inventory that was not filled in. With secrets, the cluster may really be there."""
+    secrets = store.source(os.environ, first.data.dict(), run.inventory_directory())
+    if not (secrets.command or os.access(secrets.path, os.F_OK)):
+        logins = [each.data.get("ssh_hostname", each.name) for each in inventory]
+        examples.refuse([*logins, *(each.address for each in run.cluster().hosts)], "the inventory")
 
 
 def _connect(hosts: list[Connection], is_hasty: bool) -> None:

@@ -46,7 +46,7 @@ def build_host(host: InventoryHost) -> Host:
         raise ClusterError(
             f"the address of {host.name} cannot be {address!r}",
             "Set it to the IPv4 address that other hosts connect to:"
-            f' ("{host.name}", {{"address": "10.0.0.11"}}).',
+            f' ("{host.name}", {{"address": "192.0.2.11"}}).',
         )
     ssh_port = host.data.get("ssh_port", SSH_PORT)
     if not (type(ssh_port) is int and 1 <= ssh_port <= 65535):  # isinstance would accept True

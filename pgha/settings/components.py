@@ -168,7 +168,7 @@ class Haproxy(Component, prefix="haproxy_", group="haproxy", effect=Effect.RELOA
     stats_port: Port
     check_ms: int = Field(ge=100, le=60000, description="100 to 60000 ms")
     virtual_ip: Annotated[str | None, Effect.ADDRESS] = Field(
-        description="an IPv4 address that no host has, such as 10.0.0.30, or None"
+        description="an IPv4 address that no host has, such as 192.0.2.30, or None"
     )
     ro_max_lag_mib: int = Field(ge=1, description="a number of MiB, 1 or more")
     ro_fallback: Literal["primary", "none"] = Field(description="primary or none")

@@ -27,15 +27,15 @@ def new(folder: Path, **given: str | None) -> None:
 
     \b
         pgha new shop
-        pgha new staging --database 10.0.0.11
-        pgha new shop --database 10.0.0.11,10.0.0.12,10.0.0.13 --haproxy 10.0.0.31 \\
-            --backup 10.0.0.41 --clients 10.0.0.0/8 --user deploy
+        pgha new staging --database 192.0.2.11
+        pgha new shop --database 192.0.2.11,192.0.2.12,192.0.2.13 --haproxy 192.0.2.31 \\
+            --backup 192.0.2.41 --clients 10.0.0.0/8 --user deploy
     """
     from pgha_cli.new import create
 
     for path in create(folder, given, asks=sys.stdin.isatty()):
         click.echo(f"created {path}")
-    click.echo(f"Check these files, then run: cd {os.path.relpath(folder)} && pgha deploy")
+    click.echo(f"Check these files, then run: cd {os.path.relpath(folder)} && pgha plan")
 
 
 def _add_deploy_options(function: Any) -> Any:

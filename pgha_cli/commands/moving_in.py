@@ -87,7 +87,7 @@ def adopt(
     difference. In that folder, it then takes over with one restart.
 
     \b
-        pgha adopt shop --from 10.0.0.11
+        pgha adopt shop --from 192.0.2.11
         cd shop && pgha adopt
         pgha adopt --undo
     """

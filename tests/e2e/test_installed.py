@@ -64,7 +64,7 @@ def _adapt(folder: Path) -> None:
     options = "".join(f', "{name}": "{value}"' for name, value in login.items())
     inventory, settings = folder / "inventory.py", folder / "group_data" / "all.py"
     addresses = '"ssh_hostname": "{0}1{1}", "address": "{0}{1}"'.format(NETWORK, r"\1")
-    text = re.sub(r'"ssh_hostname": "10.0.0.(\d+)"', addresses, inventory.read_text())
+    text = re.sub(r'"ssh_hostname": "192.0.2.(\d+)"', addresses, inventory.read_text())
     inventory.write_text(text.replace('"deploy"', f'"deploy"{options}'))
     text = settings.read_text().replace("10.0.0.0/8", f"{NETWORK}0/24")
     system = system_of(bed.NAME)

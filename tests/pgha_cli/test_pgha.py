@@ -5,9 +5,11 @@ import re
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
 from pgha.inventory import user_files
 from pgha.secrets import store
+from pgha_cli import new
 from tests.support.clusters import ROOT, SECRETS
 from tests.support.home import Home
 
@@ -94,6 +96,23 @@ def test_a_new_folder_is_a_cluster(home: Home) -> None:
     assert '["10.1.0.0/16", "192.168.1.7"]' in settings
     assert "secrets" in (home.path / "shop" / ".gitignore").read_text()
     assert "has a cluster already" in home.refused("new", "shop")
+
+
+@pytest.mark.parametrize("command", ["plan", "deploy"])
+def test_the_addresses_of_the_examples_are_refused(home: Home, command: str) -> None:
+    assert "&& pgha plan" in home.pgha("new", "shop", "--haproxy", "192.0.2.99").stdout
+    inventory = home.path / "shop" / "inventory.py"
+    inventory.write_text(inventory.read_text().replace('("shop-', '("@fake/shop-'))
+    error = home.refused("-c", "shop", command)
+    assert "examples: 192.0.2.11, 192.0.2.12, 192.0.2.13 and 192.0.2.41\n" in error
+
+
+def test_enter_accepts_no_address_of_the_examples(tmp_path: Path) -> None:
+    with CliRunner().isolation(input="\n10.1.0.1 10.1.0.2\n\n10.1.0.3\n\n10.1.0.4\n\n\n"):
+        inventory, *_ = new.create(tmp_path / "shop", {}, asks=True)
+    assert re.findall(r'", {"ssh_hostname": "(.*?)"', inventory.read_text()) == [
+        f"10.1.0.{number}" for number in range(1, 5)
+    ]
 
 
 def test_a_single_database_host_runs_everything(home: Home) -> None:

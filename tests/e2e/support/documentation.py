@@ -12,7 +12,7 @@ from tests.testbed.hosts import SUBNETS
 
 ACCIDENT = "2026-03-01 14:29:00+01:00"
 EXAMPLES = {
-    "10.0.0.": f"{SUBNETS[bed.NAME]}.",  # hosts have the same last number as in the examples
+    "192.0.2.": f"{SUBNETS[bed.NAME]}.",  # hosts have the same last number as in the examples
 }
 
 

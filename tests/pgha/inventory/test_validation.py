@@ -72,7 +72,7 @@ INVALID: dict[str, tuple[dict[str, Any], Sequence[str], str]] = {
     "address_is_a_name": (
         {"addresses": {"node2": "node2.example.org"}},
         ["the address of node2 cannot be 'node2.example.org'"],
-        '("node2", {"address": "10.0.0.11"})',
+        '("node2", {"address": "192.0.2.11"})',
     ),
     "address_out_of_range": (
         {"addresses": {"haproxy": "10.0.0.256"}},

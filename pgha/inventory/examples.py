@@ -1,0 +1,19 @@
+"""The addresses in this project's examples. RFC 5737 reserves them for documentation."""
+
+from collections.abc import Iterable
+
+from pgha.errors import ClusterError
+from pgha.text import listed
+
+DATABASE = ["192.0.2.11", "192.0.2.12", "192.0.2.13"]
+HAPROXY, BACKUP = "192.0.2.31", "192.0.2.41"
+PUBLIC = ["203.0.113.11", "203.0.113.12", "203.0.113.13"]
+
+
+def refuse(addresses: Iterable[str], where: str) -> None:
+    """Raise ClusterError for the examples' own addresses. A lab may use the rest of the network."""
+    if examples := sorted({*addresses} & {*DATABASE, HAPROXY, BACKUP, *PUBLIC}):
+        raise ClusterError(
+            f"{where} still has addresses of the examples: {listed(examples)}",
+            "Replace them with the addresses of your hosts.",
+        )
