@@ -13,10 +13,8 @@ from functools import cache
 from itertools import accumulate
 from typing import Any
 
-import yaml
-
 from pgha.errors import ClusterError
-from pgha.secrets import ca_rotation
+from pgha.secrets import ca_rotation, document
 from pgha.tasks import command
 from pgha.tls import CertificateAuthority
 
@@ -24,8 +22,11 @@ from pgha.tls import CertificateAuthority
 ALPHABET, LENGTH = string.ascii_letters + string.digits, 32
 # Anyone who can connect to a port can try passwords.
 SHORTEST = 12
+# Brackets count only around the whole value, as in <password>, {{vault}} and ${PASSWORD}.
 PLACEHOLDER = re.compile(
-    r"change.?me|placeholder|example|^\W*$|^(password|secret|postgres)$|[{}<>]", re.I
+    r".*(change.?me|placeholder).*|\W*|password|secret|postgres|example[\w-]*"
+    r"|<[\w .-]*>|\{\{.*\}\}|\$?\{[\w .-]*\}",
+    re.I,
 )
 
 
@@ -197,12 +198,7 @@ def generate(ca: CertificateAuthority, roles: Iterable[str]) -> Secrets:
 
 def parse(content: bytes, source: str) -> Secrets:
     """Return the secrets in a YAML document; errors name its `source`."""
-    try:
-        values = yaml.safe_load(content.decode())
-    except (yaml.YAMLError, UnicodeDecodeError):  # their messages would quote secrets
-        values = None
-    if not isinstance(values, dict):
-        raise ClusterError(f"{source} is not a YAML mapping", "Write lines such as `superuser: …`.")
+    values = document.load(content, source)
     try:
         return validate(values)
     except ClusterError as error:
@@ -239,7 +235,9 @@ def validate(values: Mapping[str, Any]) -> Secrets:
 
 
 def _check_password(what: str, value: Any) -> None:
-    if not isinstance(value, str) or "\n" in value or PLACEHOLDER.search(value):
+    if not isinstance(value, str | None):
+        raise ClusterError(f"{what} is not text in YAML", "Write a strong value in single quotes.")
+    if value is None or "\n" in value or PLACEHOLDER.fullmatch(value):
         raise ClusterError(f"{what} is missing or a placeholder", "Set it to a strong value.")
     if len(value) < SHORTEST:
         raise ClusterError(

@@ -90,7 +90,7 @@ FAILURES = {
     "quoted_line": (python(f"import sys; sys.exit('in app: {APP_PASSWORD}')"), "in app: *MASKED*"),
     "incomplete": (python(f"print('app: {APP_PASSWORD}')"), "the secret superuser is missing"),
     "prints_nothing": ("true", "is not a YAML mapping"),
-    "prints_invalid_yaml": (python(f"print('{{{APP_PASSWORD}')"), "is not a YAML mapping"),
+    "prints_invalid_yaml": (python(f"print('{{{APP_PASSWORD}')"), "not valid YAML"),
 }
 
 

@@ -35,6 +35,7 @@ INVALID: dict[str, Any] = {
     "the_name_of_the_user": "Postgres",
     "angle_brackets": "<your password>",
     "braces": "{{ vault }}",
+    "variable": "${DATABASE_PASSWORD}",
     "only_asterisks": "********",
     "empty": "",
     "two_lines": "first\nsecond",
@@ -51,6 +52,11 @@ def test_refuses_a_placeholder(value: Any, name: str) -> None:
     error = in_form(caught.value)
     assert f"the secret {name} " in error.problem
     assert "strong value" in error.hint
+
+
+@pytest.mark.parametrize("value", ["Tr0ub4dor&3{x}!", "p<w>Zk93jx8sQ", "S3cret@example.com"])
+def test_accepts_a_password_with_parts_of_a_placeholder(value: str) -> None:
+    assert validate(VALID | {"roles": {"app": value}}).role("app") == value
 
 
 def test_refuses_a_short_secret() -> None:
@@ -87,7 +93,7 @@ def test_refuses_a_binary_file(tmp_path: Path) -> None:
     path = tmp_path / "secrets.yml"
     path.write_bytes(b"app: \xff\xfe")
     path.chmod(0o600)
-    with pytest.raises(ClusterError, match="is not a YAML mapping"):
+    with pytest.raises(ClusterError, match="line 1: not UTF-8"):
         read_file(path)
 
 
