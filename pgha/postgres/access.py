@@ -11,6 +11,7 @@ from pgha.tls import ServiceIdentity
 IDENT_MAP, LOCAL_MAP = "pgha", "pgha-local"
 # Ends the lines from which a deploy must not conclude that a host belongs to this cluster.
 OTHER_SITE = " # other site"
+LOOPBACK = "127.0.0.1/32"
 SYSTEM_ROLES = "postgres,replicator,rewind_user,pgbouncer,monitoring"
 
 
@@ -52,6 +53,9 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
         lines += _clients(cluster, network, [r for r in rules if not r.networks])
     for direct in cluster.direct_client_networks:
         lines += _clients(cluster, direct, [r for r in rules if IPv4Network(direct) in r.networks])
+    # For postgres_fdw and dblink. These roles can log in over the local socket, too.
+    if LOOPBACK not in cluster.direct_client_networks:
+        lines += dict.fromkeys(_clients(cluster, LOOPBACK, rules))
     return tuple(lines)
 
 

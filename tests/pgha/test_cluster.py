@@ -121,13 +121,15 @@ def test_pg_hba(cluster: Cluster) -> None:
         f"hostssl app app {PROXY} scram-sha-256",
         f"hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring {PROXY} reject",
         f"hostssl all all {PROXY} scram-sha-256",
+        "hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring 127.0.0.1/32 reject",
+        "hostssl all all 127.0.0.1/32 scram-sha-256",
     ]
 
 
 def test_clients_may_bypass_haproxy_if_a_setting_allows_it(cluster: Cluster) -> None:
     direct = cluster_with(postgresql_access_rules=[{}, {"networks": ["10.1.0.0/16"]}])
     assert _rules(direct, "node1")[5432] - _rules(cluster, "node1")[5432] == {"10.1.0.0/16"}
-    assert pg_hba(direct)[len(pg_hba(cluster)) :] == (
+    assert tuple(line for line in pg_hba(direct) if line not in pg_hba(cluster)) == (
         "hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring 10.1.0.0/16 reject",
         "hostssl all all 10.1.0.0/16 scram-sha-256",
     )
@@ -293,7 +295,7 @@ def test_pg_hba_allows_only_hosts_of_the_cluster(hosts: list[InventoryHost]) -> 
     assert methods == {"peer", "peer map=pgha-local", "scram-sha-256", "reject", certificate}
     networks = {line[3] for line in lines if line[0] == "hostssl"}
     assert {line[0] for line in lines} == {"local", "hostssl"}
-    assert networks == _addresses(cluster, "postgres", "haproxy", "pgbackrest")
+    assert networks == {"127.0.0.1/32", *_addresses(cluster, "postgres", "haproxy", "pgbackrest")}
 
 
 @given(inventories())

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from operations import pgbouncer
-from pgha.postgres.access import pg_hba
+from pgha.postgres.access import LOOPBACK, pg_hba
 from tests.support import harness
 from tests.support.clusters import cluster_with
 from tests.support.refusals import refusal
@@ -14,10 +14,10 @@ LDAP = {"ldapserver": "ldap.example.com"}
 
 
 def lines(*rules: dict[str, Any], **settings: Any) -> list[str]:
-    """Return the lines of pg_hba.conf that follow from access rules."""
+    """Return the lines of pg_hba.conf that follow from access rules, for other hosts."""
     without = pg_hba(cluster_with(postgresql_access_rules=[], **settings))
     cluster = cluster_with(postgresql_access_rules=rules, **settings)
-    return [line for line in pg_hba(cluster) if line not in without]
+    return [line for line in pg_hba(cluster) if line not in without and LOOPBACK not in line]
 
 
 @pytest.mark.parametrize(("value", "written"), [(True, 1), ("yes", 1), ("1", 1), ("off", 0)])
@@ -25,6 +25,16 @@ def test_ldap_uses_tls_however_the_settings_say_so(value: object, written: int) 
     """PostgreSQL silently reads everything but "1" as no."""
     (line,) = lines({"method": "ldap"}, postgresql_ldap=LDAP | {"ldaptls": value})
     assert line.endswith(f'ldap ldapserver="ldap.example.com" ldaptls="{written}"')
+
+
+def test_a_role_has_the_same_limits_when_the_server_connects_to_itself() -> None:
+    cluster = cluster_with(postgresql_access_rules=[{}, {"role": "app", "database": "app"}])
+    assert [line for line in pg_hba(cluster) if LOOPBACK in line] == [
+        "hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring 127.0.0.1/32 reject",
+        "hostssl app app 127.0.0.1/32 scram-sha-256",
+        "hostssl all app 127.0.0.1/32 reject",
+        "hostssl all all 127.0.0.1/32 scram-sha-256",
+    ]
 
 
 def test_an_unknown_value_of_ldaptls_is_refused() -> None:
