@@ -143,6 +143,8 @@ class StateFact(Fact[ComponentState | None]):
                 processes.append([int(number) for number in process.groups()])
             elif kind == "now":
                 now = int(rest)
+                for each in paths.values():
+                    each["mtime"] = int(in_past(each["mtime"], now))
         properties += [{} for _ in names]  # without systemd, nothing is known about any unit
         units = {
             unit: _unit(values, processes, now)
@@ -172,6 +174,14 @@ class KnownFilesAndUnits(StateFact):
             for name in ("read_paths", "read_units")
         )
         return _command(paths, units, show)
+
+
+def in_past(mtime: float, now: float) -> float:
+    """Return the time of a file, or 0 if it was written before the clock was set back.
+
+    Otherwise, it would be newer than each reload and restart until the clock has caught up.
+    """
+    return mtime if mtime <= now else 0
 
 
 def _command(paths: str, units: str, show: bool) -> StringCommand:

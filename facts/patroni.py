@@ -9,6 +9,7 @@ from typing_extensions import override
 
 from facts import DOWN, Fact
 from facts.as_owner import AS_OWNER
+from facts.files import in_past
 from pgha.safety import PatroniMember, lowers
 from pgha.tls import PATRONI_CURL
 
@@ -215,7 +216,7 @@ class AppliedConfiguration(_RestApi[Applied | None]):
             f"; read_json {PATRONI_CURL}", QuoteString(f"{url}/patroni"),
             "; for file in", QuoteString(patroni_config), QuoteString(f"{data_dir}/pg_hba.conf"),
             QuoteString(f"{data_dir}/postgresql.conf"),
-            '; do read_json as_owner stat -c %.Y "$file"; done',
+            '; do read_json as_owner stat -c %.Y "$file"; done; date +%s.%N',
             "; read_json runuser -u postgres --", QuoteString(psql), "-XAtq -p",
             QuoteString(str(port)), "-c", QuoteString(APPLIED_QUERY),
         )  # fmt: skip
@@ -225,7 +226,8 @@ class AppliedConfiguration(_RestApi[Applied | None]):
         answers = [json.loads(line or "null") for line in output]  # a power loss can empty a file
         if None in answers:
             return None
-        configuration, status, patroni_file, hba_file, postgresql_file, postgresql = answers
+        configuration, status, *times, now, postgresql = answers
+        patroni_file, hba_file, postgresql_file = (in_past(time, now) for time in times)
         return Applied(
             configuration=configuration,
             reloaded=hba_file >= patroni_file,  # each reload writes pg_hba.conf

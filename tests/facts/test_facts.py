@@ -65,6 +65,19 @@ def test_files_and_units_leaves_out_missing_paths(tmp_path: Path) -> None:
     assert state["sum"] == hashlib.sha256(b"content\n").hexdigest()
 
 
+def test_a_file_from_the_future_is_not_newer_than_any_service(tmp_path: Path) -> None:
+    os.utime(tmp_path, (2**32, 2**32))
+    paths = read(FilesAndUnits(), paths=[str(tmp_path)], units=[])["paths"]
+    assert paths[str(tmp_path)]["mtime"] == 0
+
+
+def test_a_file_from_the_future_counts_as_loaded() -> None:
+    output = ["{}", "{}", "4600.0", "900.0", "4600.0", "1000.0", '{"loaded": 901, "waiting": []}']
+    applied = AppliedConfiguration().process(output)
+    assert applied
+    assert (applied["reloaded"], applied["loaded"]) == (True, True)
+
+
 def test_parameters_with_backslashes_are_read(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

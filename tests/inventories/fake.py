@@ -342,7 +342,8 @@ def _outputs(name):
         ],
         "/cluster": _json.dumps({"members": _members}),
         "patroni.dynamic.json": [
-            _json.dumps(line) for line in (_live, {}, 1.0, 1.0, 1.0, {"loaded": 2, "waiting": []})
+            _json.dumps(line)
+            for line in (_live, {}, 1.0, 1.0, 1.0, 3.0, {"loaded": 2, "waiting": []})
         ],
         "/config": _json.dumps(_live),
         "pg_ls_archive_statusdir": _json.dumps(_queue),

@@ -33,7 +33,7 @@ command: |-
 output: |
   path 81a4 root root 1700000001 /etc/a b
   e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855  /etc/a b
-  now 1700000000
+  now 1700000009
   end
 fact:
   paths:

@@ -37,7 +37,7 @@ command: |-
   read_units 
   echo "now $(date +%s)"
   echo end
-output: "path 8180 postgres postgres 1700000001 /etc/patroni/config.yml\ne3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855  /etc/patroni/config.yml\nshow /etc/patroni/config.yml\n| scope: pgha\n|       password: *MASKED*\n| \n|   | not a border\nnow 1700000000\nend\n"
+output: "path 8180 postgres postgres 1700000001 /etc/patroni/config.yml\ne3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855  /etc/patroni/config.yml\nshow /etc/patroni/config.yml\n| scope: pgha\n|       password: *MASKED*\n| \n|   | not a border\nnow 1700000009\nend\n"
 fact:
   paths:
     /etc/patroni/config.yml:
