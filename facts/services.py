@@ -35,6 +35,24 @@ class LastError(Fact[Cause]):
         return last_cause(output)
 
 
+class RecentLog(Fact[list[str]]):
+    """Return what a unit has logged in the last minute."""
+
+    default = list
+
+    @override
+    def command(self, unit: str) -> StringCommand:
+        return StringCommand(
+            "journalctl --sync; journalctl -q -o cat -S -1min -u",
+            QuoteString(unit),
+            "| tail -n 200",
+        )
+
+    @override
+    def process(self, output: list[str]) -> list[str]:
+        return output
+
+
 class UnitRun(TypedDict):
     """The last run of a unit; `log` has its last lines if it has failed."""
 

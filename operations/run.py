@@ -17,7 +17,7 @@ from pyinfra.api import Inventory
 from pyinfra.context import ctx_state
 
 from operations import operation
-from operations.util import connection, inventories, other_site
+from operations.util import connection, inventories, manual, other_site
 from operations.util.errors import report_errors
 from operations.util.screen import clear, current, terminal
 from pgha import PROJECT
@@ -112,7 +112,7 @@ def is_preview() -> bool:
 def echo(text: str) -> None:
     """Print on stdout. With --json, stdout contains only pyinfra's own document."""
     clear()
-    click.echo(text, err=bool(command_line.get("json_output")))
+    click.echo(manual.with_commands(text), err=bool(command_line.get("json_output")))
 
 
 def report(text: str) -> None:

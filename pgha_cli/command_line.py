@@ -12,6 +12,7 @@ from pyinfra.api.exceptions import PyinfraError
 from typing_extensions import override
 
 from operations import sessions
+from operations.util import manual
 from operations.util.connection import SUDO_PASSWORD
 from pgha.cluster import Cluster
 from pgha.deploy import record
@@ -86,7 +87,7 @@ class Commands(click.Group):
         try:
             return super().invoke(ctx)
         except (ClusterError, PyinfraError) as error:
-            raise click.ClickException(str(error)) from None
+            raise click.ClickException(manual.with_commands(str(error))) from None
 
 
 SETTINGS = {"help_option_names": ["-h", "--help"], "max_content_width": 100}

@@ -18,7 +18,8 @@ from pyinfra.api.output import set_echo, set_formatter
 from pyinfra_cli.cli import cli as pyinfra_command
 from pyinfra_cli.exceptions import UnexpectedMixin
 
-from operations.util import connection, screen
+from operations.util import connection, manual
+from operations.util.failures import failures
 from operations.util.screen import Screen
 from pgha_cli import PROJECT
 
@@ -66,9 +67,10 @@ def run(
             error, status = failure, 1
         except SystemExit as end:
             status = int(end.code or 0)
+        problems = _problems(error) if status == 1 else []
     terminal.close()
-    if status == 1:
-        click.secho("\n".join(_problems(error)), fg="red", err=True)
+    if problems:
+        click.secho(manual.with_commands("\n".join(problems)), fg="red", err=True)
         click.echo(f"The complete log: {log.name}", err=True)
     sys.exit(status)
 
@@ -85,7 +87,7 @@ def _problems(error: click.ClickException | None) -> list[str]:
     """Return what went wrong: the hosts and their errors, or pyinfra's own message."""
     if isinstance(error, UnexpectedMixin):
         return [f"Error: {type(error.exception).__name__}: {error.exception}"]
-    found = screen.failures() or ([error.message] if error else [])
+    found = failures() or ([error.message] if error else [])
     found = found or [f"{name}: {reason}" for name, reason in connection.down().items()]
     return [f"Error: {text}" for text in found or ["a host was lost"]]
 

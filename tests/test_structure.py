@@ -76,7 +76,12 @@ def test_modules_and_functions_are_short(path: Path) -> None:
 def test_the_wheel_has_every_folder_and_script() -> None:
     build = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["hatch"]["build"]
     included = build["targets"]["wheel"]["force-include"].keys()
-    needed = {path.parts[0] for path in FILES} | {"group_data", "templates", "pyproject.toml"}
+    needed = {path.parts[0] for path in FILES} | {
+        "docs",
+        "group_data",
+        "templates",
+        "pyproject.toml",
+    }
     assert included == needed - {"pgha_cli", "inventory.py"}
 
 

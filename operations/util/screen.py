@@ -18,12 +18,12 @@ from pyinfra import host, state
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
+from operations.util import manual
 from pgha.errors import ClusterError
 from pgha.text import bullets, count, duration
 
 REDRAW_SECONDS, ERASE = 0.5, "\r\033[K"
 HEADING = "== "  # what the names of phases start with
-LAST_LINES = 5  # of what a failed command has printed
 LOG_SECONDS = 15  # between the lines of a long step, without a terminal
 
 
@@ -97,7 +97,7 @@ class Screen(BaseStateCallback):
     def say(self, text: str) -> None:
         """Print a line above the current phase."""
         self.clear()
-        click.echo(f"  {text}", file=self.terminal)
+        click.echo(f"  {manual.with_commands(text)}", file=self.terminal)
 
     def wait_for(self, text: str) -> None:
         """Show what the current operation waits for; without a terminal, print it."""
@@ -163,12 +163,12 @@ def say(text: str) -> None:
 def tell(text: str) -> None:
     """Print a line that is no part of the result."""
     clear()
-    click.echo(text, terminal())
+    click.echo(manual.with_commands(text), terminal())
 
 
 def show(heading: str, lines: Iterable[str]) -> None:
     """Print a list, unless it is empty."""
-    for line in bullets(heading, lines):
+    for line in bullets(heading, map(manual.with_commands, lines)):
         click.echo(line)
 
 
@@ -205,22 +205,9 @@ def warn(text: str) -> None:
 
 def _changes(identifier: str) -> int:
     """Return on how many hosts an operation has changed something."""
-    done = (state.ops[member][identifier].operation_meta for member in _hosts_of(identifier))
+    done = (state.ops[member][identifier].operation_meta for member in hosts_of(identifier))
     return sum(meta.is_complete() and meta.did_change() for meta in done)
 
 
-def _hosts_of(identifier: str) -> list[Any]:
+def hosts_of(identifier: str) -> list[Any]:
     return [member for member in state.inventory if identifier in state.ops[member]]
-
-
-def failures() -> list[str]:
-    """Return what failed on which host, with the last lines that the command has printed."""
-    found = []
-    for identifier in state.get_op_order() if state.initialised else ():
-        for member in _hosts_of(identifier):
-            meta = state.ops[member][identifier].operation_meta
-            if meta.is_complete() and not meta.did_succeed():
-                output = (meta.stderr_lines or meta.stdout_lines)[-LAST_LINES:]
-                lines = [f"{member.name}: {operation_name(identifier)} failed", *output]
-                found.append("\n    ".join(lines))
-    return found

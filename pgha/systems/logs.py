@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 
@@ -34,6 +34,24 @@ _SESSION = re.compile(
     r"remaining connection slots|connection requires|certificate authentication failed|"
     r".*Connection refused|.*FATAL: +the database system is "
 )
+# How apt, dpkg, dnf, psql, pgBackRest, HAProxy, Python and systemd begin an error.
+_FIRST = re.compile(
+    r"^(E|Err):|\b(ERROR|FATAL|PANIC|ALERT)\b|[Ee]rror:|^dpkg: error|^ ?Problem|Failed at step"
+)
+FIRST_LINES, LAST_LINES = 3, 5
+
+
+def excerpt(lines: Sequence[str]) -> list[str]:
+    """Return the first error that a command has printed, and its last lines.
+
+    The last ones are often only consequences, or a summary.
+    """
+    lines = [*dict.fromkeys(filter(str.strip, lines))]  # retries repeat their lines
+    end = max(len(lines) - LAST_LINES, 0)
+    first = next((number for number in range(end) if _FIRST.search(lines[number])), end)
+    if first + FIRST_LINES >= end:
+        return lines[first:]
+    return [*lines[first : first + FIRST_LINES], "…", *lines[end:]]
 
 
 def last_cause(lines: Iterable[str]) -> Cause:

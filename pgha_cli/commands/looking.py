@@ -7,8 +7,10 @@ from collections.abc import Sequence
 import click
 
 from operations import sessions
+from operations.util import manual
 from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
+from pgha.text import table
 from pgha_cli.command_line import EXCLUDE, command, enter, excluding, host, run
 
 HEADING = "Look"
@@ -90,3 +92,20 @@ def live() -> None:
     click.echo(url)
     if sys.platform == "darwin" or os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"):
         click.launch(url)
+
+
+@command(HEADING)
+@click.argument("page", required=False)
+@click.argument("heading", nargs=-1)
+def docs(page: str | None, heading: Sequence[str]) -> None:
+    """Show a page of the manual, or one of its sections.
+
+    \b
+        pgha docs
+        pgha docs etcd lost its quorum
+    """
+    if page:
+        click.echo_via_pager(manual.text(page, " ".join(heading)))
+        return
+    titles = [(name, manual.text(name).partition("\n")[0].lstrip("# ")) for name in manual.pages()]
+    click.echo("\n".join(table(titles)))

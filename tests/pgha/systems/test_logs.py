@@ -2,7 +2,7 @@
 
 import pytest
 
-from pgha.systems.logs import Cause, last_cause
+from pgha.systems.logs import Cause, excerpt, last_cause
 
 START = "2026-12-17 20:59:18.199 UTC [265] "
 LOGS: dict[str, tuple[list[str], Cause]] = {
@@ -66,3 +66,12 @@ LOGS: dict[str, tuple[list[str], Cause]] = {
 @pytest.mark.parametrize(("lines", "cause"), LOGS.values(), ids=LOGS)
 def test_last_cause(lines: list[str], cause: Cause) -> None:
     assert last_cause(lines) == cause
+
+
+def test_an_excerpt_begins_with_the_first_error() -> None:
+    later = [f"Setting up package {number}" for number in range(20)]
+    error = ["dpkg: error processing archive etcd.deb (--unpack):", " No space left on device"]
+    lines = ["Selecting libgpg-error0", "psql --set ON_ERROR_STOP=on", *error, *later]
+    assert excerpt(lines) == [*error, later[0], "…", *later[-5:]]
+    assert excerpt(later) == later[-5:]
+    assert excerpt(error * 60) == error

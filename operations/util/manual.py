@@ -1,0 +1,46 @@
+"""The pages of the manual, for users who have the package and no checkout."""
+
+import re
+from pathlib import Path
+
+from pgha import PROJECT
+from pgha.errors import ClusterError
+
+FOLDER = PROJECT / "docs"
+IS_INSTALLED = PROJECT.parent.name == "pgha_cli"
+
+
+def pages() -> dict[str, Path]:
+    return {path.stem: path for path in sorted(FOLDER.glob("*.md"))}
+
+
+def with_commands(message: str) -> str:
+    """Return a message that names the command for a page, if this user has no such file."""
+    if not IS_INSTALLED:
+        return message
+    return re.sub(rf"(?<=\s)docs/({'|'.join(pages())})\.md\b", r"`pgha docs \1`", message)
+
+
+def text(page: str, heading: str = "") -> str:
+    """Return a page, or its section with these words in the heading (ClusterError).
+
+    + page: its name, or a link as pages and alerts have them
+    """
+    name, _, anchor = page.partition("#")
+    path, wanted = pages().get(Path(name).stem.lower()), heading or anchor
+    if path is None:
+        raise ClusterError(f"the manual has no page {name!r}", "`pgha docs` lists the pages.")
+    content = path.read_text(encoding="utf-8")
+    if not wanted:
+        return content
+    headings = re.finditer(r"^(##+) (.+)", content, re.MULTILINE)
+    matching = [each for each in headings if _letters(wanted) in _letters(each[2])]
+    if not matching:
+        hint = f"`pgha docs {path.stem}` shows the whole page."
+        raise ClusterError(f"this page has no heading {wanted!r}", hint)
+    best = min(matching, key=lambda each: len(each[2]))
+    return re.split(rf"\n#{{2,{len(best[1])}}} ", content[best.start() :])[0]
+
+
+def _letters(heading: str) -> str:
+    return re.sub(r"\W", "", heading.lower())

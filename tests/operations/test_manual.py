@@ -1,0 +1,26 @@
+"""The manual without a checkout."""
+
+import pytest
+
+from operations.util import manual
+from pgha.errors import ClusterError
+
+
+def test_hints_of_an_installed_package_name_a_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    hint = "See docs/etcd.md. Not /srv/docs/etcd.md, nor docs/mine.md."
+    assert manual.with_commands(hint) == hint
+    monkeypatch.setattr(manual, "IS_INSTALLED", True)
+    assert manual.with_commands(hint) == hint.replace("docs/etcd.md", "`pgha docs etcd`", 1)
+
+
+def test_a_section_is_found_by_its_words_or_its_link() -> None:
+    section = manual.text("etcd", "Lost its quorum")
+    assert section == manual.text("docs/etcd.md#etcd-has-lost-its-quorum")
+    assert section.startswith("## etcd has lost its quorum\n")
+    assert "\n## " not in section
+
+
+@pytest.mark.parametrize("page", ["../README", "etcd#no-such-words"])
+def test_what_the_manual_lacks_is_refused(page: str) -> None:
+    with pytest.raises(ClusterError, match="has no"):
+        manual.text(page)
