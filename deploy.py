@@ -24,6 +24,7 @@ from operations import (
     pgbackrest,
     pgbouncer,
     preflight,
+    preview,
     record,
     run,
     ssh_trust,
@@ -72,3 +73,4 @@ for secrets in host.loop(steps):  # only a new CA takes more than one step
     record.deploy(node, secrets)
 remove.end_abandoned(node)
 status.deploy(node, after_deploy=True)
+preview.report()

@@ -12,12 +12,15 @@ and .json for programs.
 """
 
 from operations import preflight, run, status
+from operations.postgresql import unlogged
 from operations.preflight.confirm import require_confirmation
 from operations.procedures import drill
 
 node, secrets = preflight.check_running("the drill's clients need the application's password")
 faults = drill.selected_faults(run.options().fault)
 if run.first_of(node.cluster.postgres_members):
-    require_confirmation(node.cluster.general.name, drill.announcement(node.cluster, faults))
+    lines = drill.announcement(node.cluster, faults)
+    lines += unlogged.warnings(node, preflight.survey().primary)
+    require_confirmation(node.cluster.general.name, lines)
     drill.run_drill(node=node, secrets=secrets, faults=faults)
 status.deploy(node)

@@ -13,7 +13,6 @@ from operations.util import files, services
 from operations.util.errors import refuse_or_skip
 from operations.util.files import File
 from operations.util.reading import read
-from operations.util.screen import say
 from pgha.cluster import Node
 from pgha.postgres import pools
 from pgha.settings.databases import READS
@@ -22,7 +21,7 @@ from pgha.tls import ServiceIdentity
 
 UNIT, USER = "pgbouncer.service", "pgbouncer"
 UNITS = "/etc/systemd/system"
-CONFIG, DROP_IN = "/etc/pgbouncer/pgbouncer.ini", f"{UNITS}/{UNIT}.d/pgha.conf"
+CONFIG, DROP_IN = pools.CONFIG, f"{UNITS}/{UNIT}.d/pgha.conf"
 SOCKET_DIR = "/run/pgbouncer"
 PAUSE_SCRIPT, PAUSE_UNIT = "/usr/local/bin/pgha-pause-pools", "pgha-pause-pools.service"
 # A pause waits this long for open transactions, and then this long for another primary.
@@ -77,7 +76,6 @@ def grant_auth_query(node: Node) -> Commands:
 @operation("Configure PgBouncer")
 def configure(node: Node) -> Commands:
     """Write the files of PgBouncer and of the service that pauses it; start or reload PgBouncer."""
-    limit, size = pools.connection_limit(node.cluster), node.cluster.pgbouncer.pool_size
     has_defaults = packages.supports(node, Feature.TRACKED_PARAMETERS)
     has_role_limits = packages.supports(node, Feature.ROLE_LIMITS)
     tracked = "" if has_defaults else pools.tracked_parameters(node.cluster)
@@ -92,7 +90,7 @@ def configure(node: Node) -> Commands:
         "drain_seconds": DRAIN_SECONDS,
         "pause_seconds": PAUSE_SECONDS,
         "paused": pools.paused_databases(node.cluster),
-        "connection_limit": limit,
+        "connection_limit": pools.connection_limit(node.cluster),
         "database_limits": pools.database_limits(node.cluster),
         "role_limits": pools.role_limits(node.cluster, node.host) if has_role_limits else {},
         "tracked": tracked,
@@ -109,14 +107,7 @@ def configure(node: Node) -> Commands:
         File(CONFIG, files.render("pgbouncer/pgbouncer.ini.j2", **values), USER, USER, "640"),
     ]
     # Debian's package starts PgBouncer during the installation, as another user.
-    commands = [*services.apply(UNIT, desired, [DROP_IN], reload=_reload(node, tracked))]
-    if commands and limit < size:
-        say(
-            f"each pooled database gets {limit} connections instead of pgbouncer_pool_size"
-            f" ({size}), since all share max_connections. Raise it, or set a connection_limit for"
-            " databases that need fewer"
-        )
-    yield from commands
+    yield from services.apply(UNIT, desired, [DROP_IN], reload=_reload(node, tracked))
 
 
 def console(node: Node) -> str:

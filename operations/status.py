@@ -23,7 +23,7 @@ from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
 from pgha.sites import site_report
 from pgha.tasks import State
-from pgha.text import table
+from pgha.text import count, table
 from pgha.wal import format_size
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
@@ -47,8 +47,7 @@ def print_status(node: Node, after_deploy: bool = False, findings: Sequence[Find
         unknown = ["", "This run includes no database host, so the cluster's status is unknown."]
         is_last = after_deploy and not run.options().leaving  # a removal continues after its deploy
         changes = ["", *changes_table(_changes()), *_next_step()] if is_last else []
-        unusual = _unusual(node, findings)
-        lines = _lines(node, unusual) if members else [*unknown, *unusual]
+        lines = _lines(node, findings) if members else [*unknown, *_unusual(node, findings)]
         run.report("\n".join([*lines, *changes]))
     host.noop("the status follows at the end")
 
@@ -73,14 +72,14 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
     return lines
 
 
-def _lines(node: Node, unusual: Sequence[str]) -> list[str]:
+def _lines(node: Node, findings: Sequence[Finding]) -> list[str]:
     cluster = node.cluster
     return [
         "",
         f"Cluster {cluster.general.name}",
         "",
-        *_members(node),
-        *unusual,
+        *_members(node, findings),
+        *_unusual(node, findings),
         *_sites(cluster),
         "",
         "Connect to",
@@ -130,19 +129,20 @@ def _changes() -> dict[str, list[str]]:
     return {name: [*hosts] for name, hosts in changes.items()}
 
 
-def changes_table(changes: Mapping[str, Sequence[str]]) -> list[str]:
-    """Return what a deploy has changed, at most 100 columns wide.
+def changes_table(changes: Mapping[str, Sequence[str]], is_preview: bool = False) -> list[str]:
+    """Return what a deploy has changed or would change, at most 100 columns wide.
 
     + changes: by operation, the hosts where it changed something
     """
+    title = "A deploy would change" if is_preview else "This deploy changed"
     if not changes:
-        return ["This deploy changed nothing."]
-    if len(changes) > LISTED_CHANGES:
+        return [f"{title} nothing."]
+    if len(changes) > LISTED_CHANGES and not is_preview:
         hosts = [name for names in changes.values() for name in names]
-        return [f"This deploy made {len(hosts)} changes on {len(set(hosts))} hosts."]
+        return [f"This deploy made {len(hosts)} changes on {count(len({*hosts}), 'host')}."]
     width = max(map(len, changes))
     return [
-        "This deploy changed",
+        title,
         *(
             f"  {name:{width}}  {', '.join(hosts) if len(hosts) < 4 else f'{len(hosts)} hosts'}"
             for name, hosts in changes.items()
@@ -150,11 +150,12 @@ def changes_table(changes: Mapping[str, Sequence[str]]) -> list[str]:
     ]
 
 
-def _members(node: Node) -> list[str]:
+def _members(node: Node, findings: Sequence[Finding]) -> list[str]:
     """Return a table in the terms of `patronictl list`."""
     cluster = node.cluster
     reported = read(PatroniStatus, fresh=run.task().locks, urls=cluster.rest_urls) or []
     members = {member.name: member for member in reported}
+    kept = [each.host for each in findings if each.state is State.WAY_BACK]
     rows = [("Member", "Host", "Role", "State", "TL", "Lag")]
     for name in cluster.rest_urls:
         member = members.get(name)
@@ -165,6 +166,8 @@ def _members(node: Node) -> list[str]:
             lag = "unknown" if member.lag is None else format_size(member.lag)
             lag = "" if role == "Leader" else lag
         state_ = member.state if member else "unknown"
+        if state_ == "unreachable" and name in kept:
+            role, state_ = "Way Back", "stopped"
         rows.append((name, cluster.host(name).address, role, state_, timeline, lag))
     lines = table(rows)
     if pending := [member.name for member in members.values() if member.pending_restart]:

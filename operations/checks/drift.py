@@ -6,13 +6,12 @@ advanced to its first command. If it has one, the next deploy would change this 
 
 import json
 
-from pyinfra import host, state
+from pyinfra import host
 
 from facts.postgresql import AlteredParameters
-from operations import run
+from operations import preview, run
 from operations.patroni import failover_slots
 from operations.util.reading import read
-from operations.util.screen import operation_name
 from pgha.cluster import Cluster, Node
 
 # The exit status if something differs; pyinfra ends with 1 after an error.
@@ -24,11 +23,7 @@ _differences: dict[str, list[str]] = {}
 
 def collect(node: Node) -> None:
     """Collect what differs on this host. The last host prints the result of all."""
-    differences = [
-        operation_name(operation)
-        for operation, data in state.ops[host].items()
-        if data.operation_meta.will_change
-    ]
+    differences = preview.pending_operations()
     host.op_hash_order.clear()  # so that nothing runs
     _differences[host.name] = differences + _altered_parameters(node)
     if _differences.keys() >= set(run.active_hosts()):

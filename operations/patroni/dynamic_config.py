@@ -127,7 +127,7 @@ def restart_pending(node: Node) -> Commands:
     if run.options().restarts == "later":
         pending = [m.name for m in read_members(node.cluster) or [] if m.pending_restart]
         if pending:
-            say(f"postponed: {', '.join(pending)} need a restart of PostgreSQL")
+            say(f"postponed: the restart of PostgreSQL on {', '.join(pending)}")
         host.noop("this run restarts no member")
         return
     restarted: list[str] = []

@@ -1,22 +1,27 @@
 """Print what a deploy will change, and what that costs, before it starts."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from pyinfra.api.exceptions import ConnectError
 
 from facts.patroni import PatroniConfig, PatroniStatus
+from facts.pgbouncer import PoolLimit
 from facts.postgresql import RestartParameters
 from operations import run
 from operations.patroni.dynamic_config import without_altered
+from operations.postgresql import unlogged
 from operations.preflight.releases import platform_of
 from operations.record import applied
 from operations.secrets import load_secrets, secrets_to_deploy
 from operations.util.errors import report_errors
 from operations.util.reading import read
-from operations.util.screen import confirm
+from operations.util.screen import confirm, warn
 from pgha.cluster import Node
-from pgha.deploy.plan import Running, ends_sessions, plan
+from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, plan
+from pgha.secrets import replaced_passwords
 from pgha.settings.types import Effect
+from pgha.text import some
 
 
 def announce(node: Node) -> None:
@@ -27,14 +32,17 @@ def announce(node: Node) -> None:
     later = run.options().restarts == "later"
     records = {m.name: applied[m.name] for m in node.cluster.hosts if m.name in applied}
     secrets = [load_secrets(), *secrets_to_deploy()]
-    groups = plan(node.cluster, records, _read_running(node), later, secrets)
+    running = replace(_read_running(node), pool_limit=_read_pool_limit(node))
+    groups = plan(node.cluster, records, running, later, secrets)
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
     lines = [f"This deploy of cluster {node.cluster.general.name}"]
     for cost, changes in groups.items():
         lines += [f"  {cost}", *(f"    {change}" for change in changes)]
     if not groups:
-        lines = [f"No setting of cluster {node.cluster.general.name} has changed."]
+        lines = [f"{lines[0]} has no new settings, and repairs only what differs on the hosts."]
+    if any(cost.endswith(SWITCHOVER) for cost in groups):
+        lines += unlogged.warnings(node, running.primary)
     system = node.platform.system
     systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
     which = "Some" if len(systems) > 1 else "The"
@@ -45,20 +53,33 @@ def announce(node: Node) -> None:
     show = run.report if run.is_preview() else run.echo
     if node.cluster.verify.format != "json":
         show("\n".join(["", *lines, ""]))
-    _ask(groups)
+    _ask(groups, [name for name in replaced_passwords(*secrets[:2]) if name in secrets[0].roles])
 
 
-def _ask(groups: Iterable[str]) -> None:
-    """Let the user of `pgha` confirm what ends sessions or deletes data."""
+def _ask(groups: Iterable[str], roles: list[str]) -> None:
+    """Let the user of `pgha` confirm what ends sessions or deletes data.
+
+    + roles: those whose passwords change
+    """
     if run.is_preview():
         return
     options = run.options()
     deletes = options.drop or options.new_data or options.bootstrap or options.new_repository
     with report_errors():
+        if roles and options.rotate == "all":
+            warn(
+                f"Applications that log in as {some(roles)} need their new passwords at once."
+                " All other roles of yours keep theirs"
+            )
         if deletes:
             confirm("This deploy deletes data, or replaces it")
         elif ends_sessions(groups):
             confirm("Sessions of clients will end")
+
+
+def _read_pool_limit(node: Node) -> int | None:
+    names = (proxy.name for proxy in node.cluster.haproxy_hosts if proxy.name in applied)
+    return next(filter(None, (read(PoolLimit, name) for name in names)), None)
 
 
 def _read_running(node: Node) -> Running:
@@ -76,7 +97,8 @@ def _read_running(node: Node) -> Running:
                 parameters = read(RestartParameters, on=member.name, **node.server) or ()
                 pending = [m.name for m in members if m.pending_restart]
                 in_place = any(m.is_leader and m.lowers for m in members)
-                return Running(configuration, parameters, pending, in_place)
+                primary = next((m.name for m in members if m.is_leader), "")
+                return Running(configuration, parameters, pending, in_place, primary)
         except ConnectError:
             continue
     return Running()

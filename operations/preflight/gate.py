@@ -46,6 +46,10 @@ class Survey:
     findings: list[Finding] = field(default_factory=list)
 
     @property
+    def primary(self) -> str:
+        return next((member.name for member in self.members if member.is_leader), "")
+
+    @property
     def present(self) -> State:
         return State(sum(finding.state.value for finding in self.findings))
 

@@ -8,6 +8,7 @@ from facts.membership import ConfiguredHosts
 from facts.network import InterfaceOf
 from facts.packages import DivertedFiles
 from facts.patroni import PatroniCluster, PatroniConfig, PatroniStatus
+from facts.pgbouncer import PoolLimit
 from facts.postgresql import MonitoringRole, PoolerAccess, RestartParameters, StoredVerifiers
 from facts.ssh import SshKeys
 from facts.tls import Handshakes, ServiceCertificates
@@ -45,7 +46,7 @@ def of_a_deploy(node: Node) -> list[Request]:
     if node.is_postgres:
         requests += _of_postgresql(node)
     if node.is_haproxy:
-        requests.append((InterfaceOf, {"address": address}))
+        requests += [(InterfaceOf, {"address": address}), (PoolLimit, {})]
     return requests
 
 

@@ -12,10 +12,11 @@ from pyinfra.api import StringCommand
 from facts.sites import PROGRAM, BothSites, Sites
 from operations import Commands, operation, run
 from operations.patroni.site import missing_slots, read_sites
+from operations.postgresql import unlogged
 from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.run_state import once
-from operations.util.screen import say
+from operations.util.screen import say, tell
 from operations.util.wait import Seen, wait_until
 from pgha import sites
 from pgha.agents.site_guard.protocol import REQUEST_SECONDS, is_granted
@@ -60,6 +61,8 @@ def require_switch(node: Node) -> None:
     problems += [f"it has no copy of the slot {slot}" for slot in missing_slots(node, own)]
     if problems:
         raise ClusterError(f"cannot change to {name}: {'; '.join(problems)}", CHECK_HINT)
+    for line in unlogged.warnings(node, own.leader.name if own.leader else ""):
+        tell(line)
 
 
 @operation("Request the change of site")

@@ -22,6 +22,7 @@ from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
 from operations.patroni.members import LOOK_HINT
 from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT
+from operations.postgresql import unlogged
 from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.run_state import once, per_run
@@ -69,12 +70,14 @@ _request = per_run(Request)
 @once
 @report_errors()
 def announce(node: Node) -> None:
-    """Continue without the members that are down, but say so if that leaves a single one."""
+    """Continue without the members that are down, and warn of what the switchover costs."""
     members = preflight.survey().members
     run.absent.update(member.name for member in members if member.state == "unreachable")
-    old = next((member.name for member in members if member.is_leader), "")
+    old = preflight.survey().primary
     if warning := without_copy(members, old, node.cluster.general.durability):
         warn(f"The old primary restarts as a replica. {warning}")
+    if members[1:] and not _follows(node.cluster) and (warning := unlogged.loss(node, old)):
+        warn(warning)
 
 
 def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:

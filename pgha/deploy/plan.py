@@ -8,6 +8,7 @@ from typing import Any
 
 from pgha.cluster import Cluster
 from pgha.deploy.record import Record, settings, version
+from pgha.postgres import pools
 from pgha.postgres.patroni_config import dynamic_configuration, merge
 from pgha.safety import lowers
 from pgha.secrets import Secrets, ca_rotation, replaced_passwords
@@ -18,7 +19,7 @@ from pgha.text import listed
 
 LONGEST_VALUE = 40
 NEW_UNITS = "restarts services whose units differ, one host after the other"
-RESTARTS = "restarts PostgreSQL on"
+RESTARTS, SWITCHOVER = "restarts PostgreSQL on", "with one switchover"
 PARAMETERS = "postgresql_parameters"
 
 
@@ -30,12 +31,15 @@ class Running:
     + restart_parameters: the parameters that PostgreSQL cannot change without a restart
     + pending: the members that need a restart already
     + restarts_in_place: the primary restarts without a switchover when it applies these restarts
+    + pool_limit: the connections that PgBouncer may open for a database, None if it is new
     """
 
     configuration: Mapping[str, Any] | None = None
     restart_parameters: Collection[str] = ()
     pending: Sequence[str] = ()
     restarts_in_place: bool = False
+    primary: str = ""
+    pool_limit: int | None = None
 
 
 def plan(
@@ -55,7 +59,8 @@ def plan(
     known = [record for record in applied.values() if record.version]
     if new := [name for name, record in applied.items() if not record.version]:
         groups["sets up"] = [", ".join(new)]
-    for name, (old, value) in _changed_settings(known, settings(cluster)).items():
+    changed = _changed_settings(known, settings(cluster))
+    for name, (old, value) in changed.items():
         groups[EFFECTS[name]] += _changes(name, old, value)
     if old_versions := {record.version for record in known} - {version()}:
         groups[NEW_UNITS].append(
@@ -68,6 +73,8 @@ def plan(
             ", ".join(f"{name} = {value}" for name, value in sizes)
         ]
     _add_parameters(groups, cluster, running, [*applied], restarts_later)
+    if running.pool_limit or any(proxy.name in new for proxy in cluster.haproxy_hosts):
+        _add_pools(groups, cluster, running.pool_limit, "pgbouncer_pool_size" in changed)
     _add_secrets(groups, secrets, applied)
     return dict(groups)
 
@@ -115,9 +122,22 @@ def _add_parameters(
     if members and restarts_later:
         groups[f"postpones restarts of PostgreSQL on {listed(members)}"] = restarts
     elif members:
-        order = f", one at a time, {'without a' if in_place else 'with one'} switchover"
+        order = f", one at a time, {'without a switchover' if in_place else SWITCHOVER}"
         several = order if len(members) > 1 else ""
         groups[f"{RESTARTS} {listed(members)}{several}"] = restarts
+
+
+def _add_pools(
+    groups: dict[str, list[str]], cluster: Cluster, old: int | None, has_new_size: bool
+) -> None:
+    """Add the limit of the pools if it changes, and is lower than the size in the settings."""
+    limit, size = pools.connection_limit(cluster), cluster.pgbouncer.pool_size
+    if limit < size and (limit != old or has_new_size):
+        change = f"{old} -> {limit}" if old and old != limit else limit
+        groups["limits the pools, since all databases and HAProxy hosts share max_connections"] = [
+            f"connections for each database: {change}, although pgbouncer_pool_size is {size}",
+            "raise max_connections, or set a connection_limit for databases that need fewer",
+        ]
 
 
 def _add_secrets(

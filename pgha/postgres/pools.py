@@ -6,6 +6,7 @@ from pgha.cluster import Cluster
 from pgha.hosts import Host
 from pgha.systems import sizing
 
+CONFIG = "/etc/pgbouncer/pgbouncer.ini"
 # How much of max_connections the pools leave for administrators and for clients without a pool.
 FREE = 0.1
 

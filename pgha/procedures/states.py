@@ -15,6 +15,7 @@ class Finding(NamedTuple):
     state: State
     problem: str
     hint: str
+    host: str = ""  # that is stopped on purpose
 
 
 @dataclass(frozen=True)
@@ -96,6 +97,7 @@ def of_upgrade(name: str, progress: UpgradeState) -> Finding | None:
             f"{name} is stopped, and keeps PostgreSQL {plan.old} as the way back from the upgrade",
             f"Give that up with `{command('upgrade --keep')}`, or return with `{undo}`."
             f" Until then, deploys need --exclude {name}.",
+            name,
         )
     return Finding(
         State.UPGRADE, f"the upgrade to PostgreSQL {plan.new} is not finished on {name}",

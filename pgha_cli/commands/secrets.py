@@ -1,8 +1,10 @@
 """Passwords and certificates."""
 
+import sys
+
 import click
 
-from pgha_cli.command_line import EXCLUDE, command, excluding, run
+from pgha_cli.command_line import EXCLUDE, YES, command, excluding, run
 
 HEADING = "Passwords and certificates"
 
@@ -25,11 +27,13 @@ def password(name: str | None, is_all: bool) -> None:
 @click.argument("kind", type=click.Choice(["passwords", "certificates", "ca"]))
 @click.argument("names", nargs=-1)
 @EXCLUDE
-def rotate(kind: str, names: tuple[str, ...], exclude: tuple[str, ...]) -> None:
+@YES
+def rotate(kind: str, names: tuple[str, ...], exclude: tuple[str, ...], yes: bool) -> None:
     """Replace passwords, certificates or the CA.
 
-    The cluster keeps running. Without names, all passwords change. The CA takes two steps:
-    give the new one to your clients between them.
+    The cluster keeps running. Without names, the passwords of the cluster and of all roles in the
+    settings change; a terminal asks first. The CA takes two steps: give the new one
+    to your clients between them.
 
     \b
         pgha rotate passwords
@@ -39,7 +43,9 @@ def rotate(kind: str, names: tuple[str, ...], exclude: tuple[str, ...]) -> None:
         pgha rotate ca replace
     """
     if kind == "passwords":
-        run("rotate passwords", {"secrets": ",".join(names) or None}, *excluding(exclude))
+        asks = sys.stdin.isatty() and not (yes or names)
+        data = {"secrets": ",".join(names) or None}
+        run("rotate passwords", data, *excluding(exclude), confirms=asks)
     if kind == "ca" and names not in (("prepare",), ("replace",)):
         raise click.UsageError("Say which step: `pgha rotate ca prepare`, then `replace`.")
     if kind == "certificates" and names:

@@ -40,6 +40,7 @@ def test_changes_every_password_and_prints_none(secrets_file: Path) -> None:
     assert {n for n in NAMES if vars(new)[n] != vars(SECRETS)[n]} == set(PASSWORDS)
     shown = {*values_in(secrets_file), *SECRET_VALUES.values()}
     assert [value for value in shown - {SECRETS.ca_certificate} if value in run.output] == []
+    assert "Warning: Applications that log in as app need" in run.output
     assert "if this run is interrupted" in run.output
 
 

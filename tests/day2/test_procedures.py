@@ -48,6 +48,36 @@ def test_clients_wait_during_a_switchover(script: Script) -> None:
     assert_steps(script("day2/switchover.py"), *SWITCHOVER)
 
 
+@pytest.mark.parametrize(
+    ("path", "options", "loses"),
+    [
+        ("day2/switchover.py", {}, True),
+        ("day2/reboot.py", {"reboot_host": "@fake/node2"}, True),
+        ("day2/reboot.py", {"reboot_host": "@fake/node3"}, False),
+        ("day2/upgrade_major.py", {"major": "19"}, True),
+        ("day2/remove.py", {"leaving": "@fake/node2", "leaving_group": "postgres"}, True),
+        ("day2/site_switch.py", {"cluster_standby": "../lyon"}, True),
+        ("day2/drill.py", {"fault": "switchover"}, True),
+    ],
+)
+def test_unlogged_tables_are_named_before_they_lose_their_rows(
+    script: Script, path: str, options: dict[str, str], loses: bool
+) -> None:
+    state = {"unlogged": ["public.cache in app"], "site": "follows" * ("site" in path)}
+    run = script(path, state, *["--dry"] * ("remove" not in path), **options)
+    assert run.code == 0, run.stderr[-2000:]
+    assert ("lose their rows: public.cache in app" in run.output) == loses
+
+
+def test_the_status_names_the_way_back_of_an_upgrade(script: Script) -> None:
+    assert re.search(r"node3 .* Way Back +stopped", script("day2/status.py", UPGRADED).output)
+
+
+def test_a_plan_ends_with_the_operations_that_would_run(script: Script) -> None:
+    changes = script("deploy.py", None, "--dry").output.partition("A deploy would change\n")[2]
+    assert re.search(r"Configure HAProxy +@fake/haproxy\n", changes)
+
+
 def test_a_failover_promotes_the_member_with_the_most_wal(script: Script) -> None:
     run = script("day2/failover.py", {"primary": "", "down": ["node2"]}, confirm="pgha")
     assert_steps(run, "Promote the member, and accept the loss of commits: node3")

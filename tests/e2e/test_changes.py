@@ -121,7 +121,7 @@ def test_the_plan_names_the_cost_and_restarts_can_wait(cluster: None) -> None:
     assert "postgresql_parameters.max_connections: 100 -> 110" in plan
     before = bed.primary()
     run = bed.deploy(*changed, "--data", "restarts=later")
-    assert "postponed: node1, node2, node3 need a restart of PostgreSQL" in run.stderr
+    assert "postponed: the restart of PostgreSQL on node1, node2, node3" in run.stderr
     assert values("max_connections") == {"100"}
     assert bed.primary() == before
     bed.deploy()

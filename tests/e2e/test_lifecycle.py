@@ -60,10 +60,24 @@ def etcd_members(host: str) -> list[str]:
     return sorted(row[2] for row in rows)
 
 
+def deploy(folder: Folder) -> str:
+    """Return the output of a deploy, which its preview has predicted."""
+    preview, output = folder.run("pgha plan"), folder.run("pgha deploy")
+    assert ("would change nothing" in preview) == ("changed nothing" in output)
+    return output
+
+
+def refusal(folder: Folder) -> str:
+    """Return the error with which both a deploy and its preview end."""
+    preview, error = (folder.refused(f"pgha {c}").split("Error:")[1] for c in ("plan", "deploy"))
+    assert preview.splitlines()[:2] == error.splitlines()[:2]
+    return error
+
+
 def require_settled(folder: Folder) -> None:
     """Require that all checks pass, and that a deploy changes nothing."""
     bed.wait_until("all checks", lambda: folder.shell("pgha check").returncode == 0, 120)
-    assert "This deploy changed nothing." in folder.run("pgha deploy")
+    assert "This deploy changed nothing." in deploy(folder)
 
 
 def require_forgotten(folder: Folder, host: str, *staying: str) -> None:
@@ -82,7 +96,7 @@ def require_forgotten(folder: Folder, host: str, *staying: str) -> None:
 def test_one_host_has_a_database_a_pooler_and_backups(folder: Folder) -> None:
     only = "_nodes[:1]"
     folder.describe(["node1"], haproxy=only, pgbackrest=only, monitoring=only)
-    folder.run("pgha deploy")
+    deploy(folder)
     status = folder.run("pgha status")
     assert "This cluster is not highly available" in status
     assert "if node1 is lost, so are all backups" in status
@@ -110,6 +124,7 @@ def test_a_deploy_grows_one_host_to_three(folder: Folder) -> None:
     folder.describe(
         bed.NODES[:3], haproxy=proxies, pgbackrest="pgbackrest", monitoring="pgbackrest"
     )
+    folder.run("pgha plan")
     broken = "/etc/systemd/system/etcd.service.d/broken.conf"
     bed.on("node2", f"install -D /dev/stdin {broken}", stdin="[Service]\nExecStartPre=false\n")
     with writing(folder, bed.VIRTUAL_IP) as writes:
@@ -118,7 +133,7 @@ def test_a_deploy_grows_one_host_to_three(folder: Folder) -> None:
         )
         bed.on("node1", f"{bed.ETCDCTL} endpoint health")  # although the second member is down
         bed.on("node2", f"rm {broken} && systemctl daemon-reload && systemctl restart etcd")
-        folder.run("pgha deploy")
+        deploy(folder)
     assert writes.errors == []
     assert etcd_members("node1") == ["node1", "node2", "node3"]
     assert bed.on("node1", "systemctl list-timers --no-legend 'pgbackrest*' 'pgha*'") == ""
@@ -130,10 +145,10 @@ def test_a_deploy_grows_one_host_to_three(folder: Folder) -> None:
 def test_haproxy_moves_to_hosts_of_its_own(folder: Folder) -> None:
     folder.describe(bed.NODES[:3], **PROXIES)
     command = "pgha remove node1,node2 --from haproxy"
-    assert f"`{command}`" in folder.refused("pgha deploy")
+    assert f"`{command}`" in refusal(folder)
     assert "cannot remove the last HAProxy host" in folder.refused(f"{command} -y")
     folder.inventory.write_text(f"{folder.inventory.read_text()}haproxy += _nodes[:2]\n")
-    folder.run("pgha deploy")
+    deploy(folder)
     with writing(folder, bed.VIRTUAL_IP):
         assert "Now delete it from that group" in folder.run(f"{command} -y")
     folder.describe(bed.NODES[:3], **PROXIES)
@@ -146,7 +161,7 @@ def test_haproxy_moves_to_hosts_of_its_own(folder: Folder) -> None:
 def test_a_deploy_grows_three_hosts_to_five(folder: Folder) -> None:
     folder.describe(bed.NODES, **PROXIES)
     with writing(folder, bed.VIRTUAL_IP) as writes:
-        folder.run("pgha deploy")
+        deploy(folder)
     assert writes.errors == []
     assert etcd_members("node1") == bed.NODES
     assert folder.sql("SHOW synchronous_standby_names").startswith("ANY 2")
@@ -182,7 +197,7 @@ def test_two_hosts_with_the_primary_leave_although_each_step_is_killed(
     assert "etcd would have 4 members" in folder.refused("pgha remove node5 -y")
     assert "nothing was changed" in folder.refused("pgha remove node4 node5")
     folder.describe(bed.NODES[:3], **PROXIES)
-    assert "`pgha remove node5,node4`" in folder.refused("pgha deploy")
+    assert "`pgha remove node5,node4`" in refusal(folder)
     with writing(folder, bed.VIRTUAL_IP):
         for operation in REMOVAL:
             bed.wait_until("a primary, and replicas on the rest", is_stable, deadlines.REJOIN)
@@ -272,7 +287,7 @@ def test_destroy_leaves_only_the_backups_although_each_step_is_killed(
 
 
 def test_a_deploy_follows_a_destroy(folder: Folder) -> None:
-    folder.run("pgha deploy")
+    deploy(folder)
     assert folder.sql("SELECT count(*) FROM pg_tables WHERE tablename = 'orders'") == "0"
     require_settled(folder)
     folder.run("pgha destroy --confirm pgha")

@@ -79,6 +79,7 @@ class Simulation:
     site: str = ""
     leaving: list[str] = field(default_factory=list)
     imports: list[str] = field(default_factory=list)
+    unlogged: list[str] = field(default_factory=list)
     cas: int = 1
     is_paused: bool = False
     has_quorum: bool = True
@@ -213,6 +214,9 @@ class Simulation:
 
     def OutdatedServices(self, host: str) -> list[str]:
         return self.outdated.get(host, [])
+
+    def UnloggedTables(self, host: str, **__: Any) -> list[str]:
+        return self.unlogged if host == self.primary else []
 
     def OldestTransaction(self, _: str, **__: Any) -> None:
         return None

@@ -7,6 +7,7 @@ from pyinfra.api import FunctionCommand, StringCommand
 
 from facts.membership import LEAVING
 from operations import Commands, operation, packages, preflight, run
+from operations.postgresql import unlogged
 from operations.procedures import switchover
 from operations.procedures.leaving import connections, members, planning, services, uninstall
 from operations.procedures.leaving.planning import Departure, Plan
@@ -41,7 +42,7 @@ def begin(node: Node, plan: Plan) -> None:
     """Ask, and do what can fail without harm."""
     run.barrier("plan")
     if run.first_of(plan.cluster.hosts):
-        announce(plan)
+        announce(node, plan)
     run.barrier("prepare")
     if plan.stays(node.name):
         note_hosts(plan)
@@ -107,9 +108,10 @@ def end_abandoned(node: Node) -> None:
 
 
 @operation("Print the plan")
-def announce(plan: Plan) -> None:
+def announce(node: Node, plan: Plan) -> None:
     """Print what this removal does, and let the user of `pgha` confirm it."""
-    lines = ["", f"This removal from cluster {plan.cluster.general.name}", *_steps(plan), ""]
+    lines = ["", f"This removal from cluster {plan.cluster.general.name}", *_steps(plan)]
+    lines += [*unlogged.warnings(node, plan.primary), ""]
     if state.is_executing:
         run.echo("\n".join(lines))
         confirm("This deletes data on the hosts that leave")

@@ -7,6 +7,7 @@ from facts.host import HostIdentity
 from facts.services import OutdatedServices
 from operations import packages, preflight, run
 from operations.packages import updates
+from operations.postgresql import unlogged
 from operations.procedures.upgrade.readiness import require_ready
 from operations.util import connection
 from operations.util.errors import readable, report_errors
@@ -52,7 +53,7 @@ def _plan_upgrade(node: Node, primary: str) -> list[HostStep]:
     if not steps:
         run.report("\n".join([f"Cluster {cluster.general.name} is up to date.", *lines]))
         return []
-    _announce(cluster, [f"Upgrade of cluster {cluster.general.name}", *lines], steps)
+    _announce(node, primary, [f"Upgrade of cluster {cluster.general.name}", *lines], steps)
     return steps
 
 
@@ -72,7 +73,7 @@ def plan_reboot(node: Node) -> list[HostStep]:
     primary = require_ready(node, f"reboot {name}")
     _warn(cluster, name)
     steps = [minor.with_switchover(cluster, HostStep(name, reboots=True), primary)]
-    _announce(cluster, [f"Reboot of {name} in cluster {cluster.general.name}"], steps)
+    _announce(node, primary, [f"Reboot of {name} in cluster {cluster.general.name}"], steps)
     return steps
 
 
@@ -85,9 +86,10 @@ def _warn(cluster: Cluster, name: str) -> None:
         warnings.append(f"Without {name}, etcd has no quorum, and writes may stop")
     text, down = ". ".join(filter(None, warnings)), sorted(run.absent | {*voters} - {*healthy})
     if text and down and not run.is_preview():
-        if ask(f"{listed(down)} is down. {text}. Continue? [y/N]").lower() not in ("y", "yes"):
+        outage = f"{listed(down)} {'are' if down[1:] else 'is'} down"
+        if ask(f"{outage}. {text}. Continue? [y/N]").lower() not in ("y", "yes"):
             raise ClusterError(
-                f"cannot reboot {name} while {listed(down)} is down. {text}",
+                f"cannot reboot {name} while {outage}. {text}",
                 "Repair that first, or confirm this at a terminal. -y is not enough.",
             )
     elif text:
@@ -106,8 +108,10 @@ def _with_virtual_ip(cluster: Cluster) -> list[str]:
     return [name for name, info in identities.items() if info and address in info["addresses"]]
 
 
-def _announce(cluster: Cluster, lines: Sequence[str], steps: Sequence[HostStep]) -> None:
-    costs = ["One host after the other, this run", *minor.costs(cluster, steps)]
+def _announce(node: Node, primary: str, lines: Sequence[str], steps: Sequence[HostStep]) -> None:
+    costs = ["One host after the other, this run", *minor.costs(node.cluster, steps)]
+    if any(step.host == primary and step.stops("patroni") for step in steps):
+        costs += unlogged.warnings(node, primary)
     show = run.report if run.is_preview() else run.echo
     show("\n".join(["", *lines, *costs, ""]))
     if not run.is_preview() and any(step.services or step.reboots for step in steps):

@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 
 from facts.upgrades import ChangedRows, UpgradableServer
 from operations import packages, preflight, record, run
+from operations.postgresql import unlogged
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.upgrade import readiness
 from operations.procedures.upgrade.major import trial
@@ -126,7 +127,8 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
         ("replicas", ", ".join(followers) or "none, so there is no failover until you keep it"),
         ("way back", way_back),
     ]
-    require_confirmation(cluster.general.name, ["", _title(node, plan), *fields(rows)])
+    lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]
+    require_confirmation(cluster.general.name, lines)
     return plan
 
 
