@@ -11,7 +11,7 @@ from pgha.systems.logs import excerpt
 
 # What systemd logs around each attempt.
 ROUTINE = re.compile(
-    r"^(Start|Stopp|Reload|Failed to start)|\.service: (Sched|Start req|Failed with|Consumed)"
+    r"^(Start|Stop|Reload|Failed to start)|\.service: (Sched|Start req|Failed with|Consumed)"
 )
 
 

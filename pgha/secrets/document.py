@@ -10,9 +10,9 @@ import yaml
 from pgha.errors import ClusterError
 
 # What editors and web pages put in place of a space, a colon or a quote. No secret contains them.
-LOOKALIKES = "\u00a0\u2000-\u200d\u2018-\u201e\u202f\u2060\u3000\ufeff\uff1a"
+TYPOGRAPHIC = "\u00a0\u2000-\u200d\u2018-\u201e\u202f\u2060\u3000\ufeff\uff1a"
 # In or right after a name, one of them can leave valid YAML with another meaning.
-IN_NAME = re.compile(rf"^[ \w.@-]*(?:: *)?[{LOOKALIKES}]", re.MULTILINE)
+IN_NAME = re.compile(rf"^[ \w.@-]*(?:: *)?[{TYPOGRAPHIC}]", re.MULTILINE)
 FORM = "Write lines such as `superuser: '…'`, with the same indentation for all roles."
 
 
@@ -55,7 +55,7 @@ def _error(source: str, text: str, index: int) -> ClusterError:
     place = f"{source}, line {len(lines)}, column {len(lines[-1]) + 1}"
     if character == "\t":
         return ClusterError(f"{place}: a tab", "Replace it with spaces.")
-    if re.match(rf"[{LOOKALIKES}\x00-\x08\x0e-\x1f]", character):
+    if re.match(rf"[{TYPOGRAPHIC}\x00-\x08\x0e-\x1f]", character):
         name = unicodedata.name(character, "control character").lower()
         problem = f"{place}: the character U+{ord(character):04X} ({name})"
         return ClusterError(problem, "Delete it, or type a plain space, colon or quote instead.")
