@@ -4,8 +4,6 @@ A short script takes the place of pgBackRest and copies files. The tests are ski
 PostgreSQL's binaries or without a user postgres to run them as.
 """
 
-import os
-import pwd
 import shutil
 import subprocess
 import tempfile
@@ -17,13 +15,9 @@ import pytest
 
 from operations.util import files
 from pgha.procedures.restore.targets import Target
+from tests.support.local_postgres import BINARIES, needs_postgres
 
-BINARIES = sorted([*Path("/usr/lib/postgresql").glob("*/bin"), *Path("/usr").glob("pgsql-*/bin")])
-USERS = {entry.pw_name for entry in pwd.getpwall()}
-pytestmark = pytest.mark.skipif(
-    not BINARIES or os.getuid() != 0 or "postgres" not in USERS,
-    reason="there is no PostgreSQL to run as postgres",
-)
+pytestmark = needs_postgres
 LATEST = Target("latest")
 PGBACKREST = """#!/bin/sh
 for word; do case $word in
@@ -98,7 +92,7 @@ class Sandbox:
             "stanza": "pgha", "port": 5999, "backups": ("one",), "timeline": 1, "follow": 1,
             "highest": self.newest_timeline, "run": self.home / "run2", "repository": 2,
             "config": "", "target": target.recovery_setting.replace("'", ""),
-            "shared_buffers": "128MB",
+            "shared_buffers": "128MB", "inclusive": target.inclusive,
         }  # fmt: skip
         text = files.render("restore/pgha-restore.j2", **values | changes)
         text = text.replace("sleep 5", "sleep 0.1").replace(" -c event_triggers=off", "")  # from 17

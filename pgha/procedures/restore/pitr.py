@@ -111,6 +111,17 @@ def segment_in_history(history: Sequence[HistoryEntry], number: int) -> str:
     return wal.segment_name(entry.timeline, number)
 
 
+def segments_of(archive: Archive, history: Sequence[HistoryEntry]) -> list[str]:
+    """Return the segments of a history that the archive spans, also the missing ones."""
+    numbers = [
+        number
+        for name in archive.segments
+        if segment_in_history(history, number := wal.segment_number(name)) == name
+    ]
+    first, last = min(numbers, default=1), max(numbers, default=0)
+    return [segment_in_history(history, number) for number in range(first, last + 1)]
+
+
 # --- the path to a target ---------------------------------------------------------------------
 
 
@@ -132,6 +143,11 @@ def find_path(
         )
     timeline = archive.newest_timeline
     history = timeline_history(archive, timeline)
+    if target.kind == "before" and not contains(history, target.timeline, target.lsn):
+        raise ClusterError(
+            f"the transaction {target.value} is not in the history of timeline {timeline}",
+            "A restore has given it up, or it is from another cluster. Run `pgha accidents` again.",
+        )
     usable = [backup for backup in backups if contains(history, backup.timeline, backup.stop_lsn)]
     usable.sort(key=lambda backup: backup.stop_time, reverse=True)
     if not usable:
@@ -149,7 +165,7 @@ def find_path(
             f"{target.value} is before the end of the oldest backup, {oldest.label}",
             f"Use a target after {end}.",
         )
-    if target.kind in ("latest", "lsn"):
+    if target.kind in ("latest", "lsn", "before"):
         _refuse_wal_gap(target, earlier[0], archive, history)
     # A transaction or restore point may be older than the newest backup: only its WAL shows that.
     return RecoveryPath(earlier if target.kind in ("xid", "name") else earlier[:1], timeline)
@@ -165,7 +181,7 @@ def could_reach(target: Target, backups: Sequence[Backup]) -> bool:
 def _ends_before(backup: Backup, target: Target) -> bool:
     if target.kind == "time":
         return backup.stop_time < target.timestamp
-    return target.kind != "lsn" or backup.stop_lsn <= target.lsn
+    return target.kind not in ("lsn", "before") or backup.stop_lsn <= target.lsn
 
 
 def _path_to_backup(target: Target, backups: Sequence[Backup], archive: Archive) -> RecoveryPath:
@@ -192,7 +208,7 @@ def _refuse_wal_gap(
     """Refuse a target behind a missing WAL segment: recovery would end there without an error."""
     name, gap = first_missing_segment(archive, history, backup.start_lsn)
     timeline = f"{history[-1].timeline:08X}"
-    if target.kind == "lsn" and target.lsn >= gap:
+    if target.kind != "latest" and target.lsn >= gap:
         hint = f"Use an LSN before {format_lsn(gap)}. WAL of the last minute may still arrive."
     elif target.kind == "latest" and any(
         segment.startswith(timeline) and wal.segment_number(segment) * SEGMENT_BYTES > gap

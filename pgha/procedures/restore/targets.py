@@ -6,13 +6,15 @@ from datetime import UTC, datetime
 from typing import Literal
 
 from pgha.errors import ClusterError
-from pgha.wal import LSN, parse_lsn
+from pgha.wal import LSN, format_lsn, parse_lsn
 
 TARGET_HINT = (
     "The target is latest, a time with its zone (2026-03-01 14:30:00+01:00),"
     " an LSN (0/3000060), xid:<number>, name:<restore point> or the label of a backup."
 )
 LABEL = re.compile(r"\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?")
+# A transaction in the list of accidents: its number, its timeline, and the LSN to stop before.
+ACCIDENT = re.compile(r"(?:.*\s)?(\d{1,10})-(\d{1,10})-([0-9A-F]{7,16})", re.IGNORECASE)
 # PostgreSQL allows 63 bytes. None of these characters needs quoting inside '...' in a shell.
 RESTORE_POINT = re.compile(r"[A-Za-z0-9_.:@ -]{1,63}")
 
@@ -30,13 +32,15 @@ class Target:
 
     + value: as PostgreSQL's recovery_target_* settings take it
     + timestamp: of a time, in seconds since the epoch
-    + lsn: of an LSN, in bytes
+    + lsn: of an LSN or an accident, in bytes
+    + timeline: of an accident
     """
 
-    kind: Literal["latest", "time", "lsn", "xid", "name", "backup"]
+    kind: Literal["latest", "time", "lsn", "xid", "name", "backup", "before"]
     value: str = ""
     timestamp: float = 0.0
     lsn: int = 0
+    timeline: int = 0
 
     def __str__(self) -> str:
         return f"{self.kind} {self.value}".strip()
@@ -48,7 +52,18 @@ class Target:
             return ""
         if self.kind == "backup":
             return "recovery_target=immediate"
+        if self.kind == "before":
+            return f"recovery_target_lsn='{format_lsn(self.lsn)}'"
         return f"recovery_target_{self.kind}='{self.value}'"
+
+    @property
+    def inclusive(self) -> str:
+        """The value of recovery_target_inclusive."""
+        return "off" if self.kind == "before" else "on"
+
+
+def accident_id(xid: int, timeline: int, lsn: int) -> str:
+    return f"{xid}-{timeline}-{lsn:X}"
 
 
 def parse_target(text: str) -> Target:
@@ -66,10 +81,21 @@ def parse_target(text: str) -> Target:
         return Target("xid", value)
     if kind == "name" and RESTORE_POINT.fullmatch(value):
         return Target("name", value)
-    return _parse_time(text)
+    return _parse_accident(value) if kind == "before" else parse_time(text)
 
 
-def _parse_time(text: str) -> Target:
+def _parse_accident(text: str) -> Target:
+    """Return the target for a line of `pgha accidents`, or for its last column."""
+    if not (match := ACCIDENT.fullmatch(text)):
+        raise ClusterError(
+            f"{text!r} is not a transaction of `pgha accidents`",
+            "Copy the whole last column of its line, such as 7341-2-3E54DA8.",
+        )
+    timeline, lsn = int(match[2]), int(match[3], 16)
+    return Target("before", accident_id(int(match[1]), timeline, lsn), lsn=lsn, timeline=timeline)
+
+
+def parse_time(text: str) -> Target:
     moment, _, zone = text.rpartition(" ")
     if zone in OFFSETS:
         text, zone = moment + OFFSETS[zone], ""

@@ -1,0 +1,80 @@
+"""Read a request on stdin. Print lines of JSON: the progress, and at the end the result."""
+
+import base64
+import json
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, TypedDict
+
+from . import records
+from .catalog import CATALOGS, TABLES, Key, Pages, Row
+from .findings import Findings
+from .search import Search
+from .segments import ProgramError, Segments
+
+# The search begins earlier: at a checkpoint, and before the transactions that commit in the period.
+LEAD_SECONDS = 3600
+
+
+class Request(TypedDict):
+    """What to search.
+
+    + pg_control: of a member, in base64
+    + segments: those that recovery would read, up to the newest one
+    + catalog: of the running cluster; each entry has the catalog, the database, and a `Row`
+    """
+
+    pgbackrest: list[str]
+    archive: str
+    pg_waldump: str
+    pg_control: str
+    version: int
+    segments: list[str]
+    since: float
+    until: float
+    catalog: list[list[Any]]
+
+
+def main() -> None:
+    request: Request = json.load(sys.stdin)
+    Path("global").mkdir(exist_ok=True)
+    Path("global/pg_control").write_bytes(base64.b64decode(request["pg_control"]))
+    source = Segments(request["pgbackrest"], request["archive"], request["pg_waldump"], Path.cwd())
+    names = source.archived_since(request["segments"], request["since"] - LEAD_SECONDS)
+    live = {Key(*entry[:3]): Row(*entry[2:]) for entry in request["catalog"]}
+    files = {catalog: catalog for catalog in CATALOGS}
+    for key in [key for key in live if key.catalog == TABLES and key.oid in CATALOGS]:
+        files[live.pop(key).file] = key.oid
+    while True:  # more than once only if VACUUM FULL has rewritten a catalog several times
+        pages = Pages(request["version"], files, source.decompress)
+        findings = Findings(live, request["since"], request["until"])
+        gaps = _read(source, names, Search(request["version"], pages, findings))
+        if not pages.has_missed_a_file:
+            break
+    if gaps and len(gaps) == len(names):
+        sys.exit(f"could not read any WAL: {gaps[names[-1]]}")
+    _print(accidents=findings.accidents(), notes=sorted(findings.notes), gaps=gaps)
+
+
+def _read(source: Segments, names: Sequence[str], search: Search) -> dict[str, str]:
+    """Search segments; return why some could not be read."""
+    gaps = {}
+    for done, (segment, name) in enumerate(zip(source.read(names), names, strict=True), 1):
+        if isinstance(segment, ProgramError):
+            gaps[name] = str(segment)
+            search.skip_gap()
+        else:
+            with segment.open("rb") as file:
+                for chunk in records.chunks(file):
+                    search.read(chunk)
+        _print(done=done, total=len(names))
+    return gaps
+
+
+def _print(**values: object) -> None:
+    print(json.dumps(values), flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,162 @@
+"""Count what each transaction does, and pass it on when it commits."""
+
+from collections import Counter, defaultdict
+from struct import iter_unpack, unpack_from
+
+from . import records
+from .catalog import DATABASES, TABLES, Pages
+from .findings import MIN_ROWS, MOVE, Findings, Transaction
+from .records import (
+    ABORT,
+    ABORT_PREPARED,
+    COMMIT,
+    COMMIT_PREPARED,
+    DELETE,
+    EXCLUSIVE_LOCK,
+    FLAG,
+    HAS_CHILDREN,
+    HOT_UPDATE,
+    INPLACE,
+    INSERT,
+    MOVES_ROW,
+    MULTI_INSERT,
+    SHORT_DATA,
+    UNDOES_INSERT,
+    UPDATE,
+    Chunk,
+    Record,
+)
+
+ACTIONS = {
+    kind | flag: UPDATE if kind == HOT_UPDATE else kind
+    for kind in (INSERT, DELETE, UPDATE, HOT_UPDATE)
+    for flag in (0, FLAG)
+}
+FIRST_INDEX_KIND = 0xB00  # from here on: indexes, sequences and messages
+# Pruning, and the locks of rows. These matter only with the image of a page.
+HOUSEKEEPING = frozenset((0x910, 0x920, 0x930, 0x960, 0x970, 0xA50, 0xA60))
+IMAGE = records.HAS_IMAGE << 8
+
+
+class Search:
+    """Reads chunks of WAL in their order."""
+
+    def __init__(self, version: int, pages: Pages, findings: Findings) -> None:
+        self._version, self._pages, self._findings = version, pages, findings
+        self._open: defaultdict[int, Transaction] = defaultdict(Transaction)
+        # The changes of rows in this chunk, as (action, database, file): by transaction, and of
+        # all committed transactions that are too small for an accident.
+        self._recent: defaultdict[int, list[tuple[int, int, int]]] = defaultdict(list)
+        self._small: list[tuple[int, int, int]] = []
+        self._unfinished, self._unfinished_lsn = bytearray(), 0
+
+    def skip_gap(self) -> None:
+        self._unfinished.clear()
+        self._pages.forget()
+        self._findings.skip_gap()
+
+    def read(self, chunk: Chunk) -> None:
+        if self._unfinished and chunk.continued:
+            self._unfinished += chunk.data[: chunk.continued]
+            if chunk.continued > len(chunk.data):
+                return
+            self._apply(records.parse(bytes(self._unfinished), self._unfinished_lsn))
+        end = self._read_whole_records(chunk)
+        self._unfinished, self._unfinished_lsn = bytearray(chunk.data[end:]), chunk.lsn_at(end)
+        for xid, changes in self._recent.items():
+            self._open[xid].rows.update(changes)
+        self._recent.clear()
+        self._count_small()
+
+    def _read_whole_records(self, chunk: Chunk) -> int:
+        """Return the offset of the record that continues in the next chunk.
+
+        A gigabyte has up to 20 million records. So the usual ones are not parsed, but read as
+        words of four bytes: 0 has the size, 1 the transaction, 4 the kind, and 6 the flags of the
+        first block. Without an image, 8 and 9 have its file.
+        """
+        data, words = chunk.data, memoryview(chunk.data).cast("I")
+        recent, small, is_open, catalogs = self._recent, self._small, self._open, self._pages.files
+        following, end = (chunk.continued + 7) // 8 * 2, len(words)
+        while following < end and (size := words[following]):
+            at = following
+            following += (size + 7) // 8 * 2
+            if following > end:
+                return 4 * at
+            kind = words[at + 4]
+            if kind in ACTIONS:
+                file = words[at + 9]
+                if not (words[at + 6] & IMAGE or file in catalogs) and (
+                    kind != DELETE
+                    or (data[4 * at + 44] == SHORT_DATA and data[4 * at + 53] < UNDOES_INSERT)
+                ):
+                    recent[words[at + 1]].append((ACTIONS[kind], words[at + 8], file))
+                    continue
+            elif kind >= FIRST_INDEX_KIND or (kind in HOUSEKEEPING and not words[at + 6] & IMAGE):
+                continue
+            elif kind == COMMIT or (
+                kind == COMMIT | FLAG
+                and data[4 * at + 24] == SHORT_DATA
+                and not data[4 * at + 34] & HAS_CHILDREN
+            ):
+                xid = words[at + 1]
+                if xid not in is_open and len(recent[xid]) < MIN_ROWS:
+                    small += recent.pop(xid)
+                    continue
+            self._apply(records.parse(data[4 * at : 4 * at + size], chunk.lsn_at(4 * at)))
+        return len(data)
+
+    def _count_small(self) -> None:
+        if self._small:
+            self._findings.count(Counter(self._small))
+            self._small.clear()
+
+    def _apply(self, record: Record) -> None:
+        kind, file = record.kind, record.blocks[0].file if record.blocks else (0, 0)
+        if kind == INPLACE:  # only these two catalogs are changed in this way
+            self._pages.recognize(file[1], TABLES if file[0] else DATABASES)
+        if file[1] in self._pages.files:
+            self._change_catalog(record)
+        elif kind == DELETE and record.data[7] & UNDOES_INSERT:  # INSERT … ON CONFLICT
+            self._open[record.xid].rows[(INSERT, *file)] -= 1
+        elif kind in ACTIONS:
+            action = MOVE if kind == DELETE and record.data[7] & MOVES_ROW else ACTIONS[kind]
+            self._recent[record.xid].append((action, *file))
+        elif kind == MULTI_INSERT:
+            self._open[record.xid].rows[(INSERT, *file)] += unpack_from("=H", record.data, 2)[0]
+        elif kind == EXCLUSIVE_LOCK:
+            for xid, _, table in iter_unpack("=III", record.data[4:]):
+                if xid == record.xid:  # each checkpoint repeats the locks of all transactions
+                    self._open[xid].locked.add(table)
+        elif kind in (COMMIT, COMMIT_PREPARED, ABORT, ABORT_PREPARED):
+            self._end(record)
+
+    def _change_catalog(self, record: Record) -> None:
+        try:
+            change = self._pages.apply(record)
+        except LookupError:
+            self._open[record.xid].is_incomplete = True
+            return
+        if change and record.kind == INPLACE:
+            self._count_small()
+            self._findings.estimate(change)
+        elif change:
+            self._open[record.xid].changes.append(change)
+
+    def _end(self, record: Record) -> None:
+        end = records.end_of(record, self._version)
+        whole = self._open.pop(end.xid, None) or Transaction()
+        for xid in (end.xid, *end.children):
+            whole.rows.update(self._recent.pop(xid, ()))
+            if child := self._open.pop(xid, None):
+                whole.include(child)
+        if record.kind in (ABORT, ABORT_PREPARED):
+            return
+        stop = record.lsn
+        for change in whole.changes:
+            if change.key.catalog == DATABASES and not change.new:
+                # A database is marked as invalid, and loses its files, before the commit.
+                stop = self._pages.invalidated.pop(change.key.oid, change.lsn)
+                self._pages.forget(change.key.oid)
+        self._count_small()
+        self._findings.commit(whole, end, record.lsn, stop)
