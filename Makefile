@@ -7,7 +7,7 @@ BIN := .venv/bin
 .PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
     test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
-    bench bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
+    bench bench-accidents bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
 # rockylinux:9.
@@ -63,8 +63,8 @@ define on_containers
 	@$(BIN)/python -m tests.testbed down >/dev/null
 endef
 
-BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,backup backup_access backup_tls backup_faults clone \
-    lost repositories restore restore_subscriber restore_table restore_test)
+BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,accidents backup backup_access backup_tls backup_faults \
+    clone lost put_back repositories restore restore_subscriber restore_table restore_test)
 MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
 ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
@@ -165,6 +165,10 @@ bench-failover: .venv/ready  ## measure failovers, 20 of each kind, for docs/fai
 
 bench-backup: .venv/ready  ## measure backups and restores, and write docs/figures/backups.md
 	$(BIN)/python -m tests.bench.backup
+
+bench-accidents: export PGHA_TESTBED = pgha-bench
+bench-accidents: .venv/ready  ## measure the search in 1 and 10 GB of WAL, for docs/restore.md
+	$(BIN)/python -m tests.bench.accidents
 
 bench-upgrade: export PGHA_TESTBED = pgha-bench
 bench-upgrade: .venv/ready  ## measure upgrades with 1 and 10 GB of data, for docs/upgrades.md

@@ -3,8 +3,9 @@
     pyinfra inventory.py day2/restore.py --dry --data target="2026-03-01 14:30:00+01:00"
     pyinfra inventory.py day2/restore.py -y --data target=... --data confirm=<cluster name>
 
-A target is `latest`, a time with its zone, an LSN, `xid:<number>`, `name:<restore point>`, or the
-label of a backup for its end. `--data repository=<name>` restores from another repository.
+A target is `latest`, a time with its zone, an LSN, `xid:<number>`, `name:<restore point>`,
+`before:<transaction of pgha accidents>`, or the label of a backup for its end.
+`--data repository=<name>` restores from another repository.
 
 A backup is first restored beside the data of one member and recovered to the target, while the
 cluster runs. A target that cannot be reached is refused at this point. Then every member stops, the

@@ -126,6 +126,9 @@ TASKS = {task.name: task for task in (
               argument="tables", uses=DATA, needs=REPOSITORY),
     Task("restore-table --load", "day2/restore_table.py", "target repository tables database load",
          "tables", when="load", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY)),
+    Task("restore-table --put-back", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY),
+         site="writing"),
+    _harmless("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     Task("restore", "day2/restore.py", "target repository confirm", "target", needs=DATA,
          runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
     # Without a quorum, it can only cancel a restore that has stopped no member.

@@ -10,6 +10,11 @@ def listed(names: Sequence[str]) -> str:
     return f"{', '.join(others)} and {last}" if others else last
 
 
+def printable(text: str) -> str:
+    """Return a user's text without characters that would control the terminal."""
+    return "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
+
+
 def some(names: Iterable[str], most: int = 5) -> str:
     """Return the first names, and how many more there are."""
     shown = [name if name.isprintable() else repr(name) for name in names]

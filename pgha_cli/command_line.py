@@ -1,6 +1,9 @@
 """The command line: one command for each task, on the cluster of the current folder."""
 
 import os
+import shlex
+import shutil
+import sys
 from collections.abc import Callable, Iterable, Mapping
 from getpass import getpass
 from gettext import gettext
@@ -145,6 +148,14 @@ def options(*names: str) -> Callable[[F], F]:
 def inventory() -> Path:
     """Return the inventory of the cluster that this command is about."""
     return folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
+
+
+def program() -> str:
+    """Return the start of a command for this cluster that works in the user's shell."""
+    beside_python = os.path.relpath(Path(sys.executable).with_name("pgha"))
+    cluster = click.get_current_context().meta.get("pgha.cluster")
+    name = "pgha" if shutil.which("pgha") else beside_python
+    return shlex.join([name, *(["-c", cluster] if cluster else [])])
 
 
 def enter(task: str, confirms: bool = False) -> Cluster:

@@ -92,11 +92,17 @@ def _problems(error: click.ClickException | None) -> list[str]:
     return [f"Error: {text}" for text in found or ["a host was lost"]]
 
 
-def _open_log(inventory: Path, script: str) -> TextIO:
-    """Create the log of this run, and delete the oldest ones."""
+def state_folder(inventory: Path) -> Path:
+    """Return the folder for the logs of a cluster, which only this user can read."""
     state = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
     folder = state / "pgha" / inventory.parent.name
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+    return folder
+
+
+def _open_log(inventory: Path, script: str) -> TextIO:
+    """Create the log of this run, and delete the oldest ones."""
+    folder = state_folder(inventory)
     for old in sorted(folder.glob("*.log"))[:-KEPT_LOGS]:
         old.unlink(missing_ok=True)
     path = folder / f"{time.strftime('%Y%m%d-%H%M%S')}-{script}-{os.getpid()}.log"

@@ -144,6 +144,7 @@ class Platform:
         if "pgbackrest" in groups:
             # Restore tests need PostgreSQL's server and amcheck.
             names += ["pgbackrest", *self._servers]
+            names.append("python3" if self.is_debian else "python3.12")  # for `pgha accidents`
             names.append("openssh-client" if self.is_debian else "openssh-clients")
         if "monitoring" in groups:
             names += ["prometheus", self.alertmanager]

@@ -1,16 +1,34 @@
 """Take backups, and get data back from them."""
 
+import math
 from collections.abc import Sequence
+from time import time
 
 import click
 
 from operations import sessions
 from operations.pgbackrest import repositories
+from operations.procedures import accidents, put_back
 from pgha.errors import ClusterError
+from pgha.procedures.restore import names
+from pgha.procedures.restore.accidents import local, parse_moment
+from pgha.procedures.restore.targets import parse_target
 from pgha.settings.repositories import MAIN
-from pgha_cli.command_line import command, enter, options, run
+from pgha_cli import scripts
+from pgha_cli.command_line import YES, command, enter, inventory, options, program, run
 
 HEADING = "Backups"
+BEFORE = click.option(
+    "--before", metavar="TRANSACTION", help="Instead of a time: a line of `pgha accidents`."
+)
+
+
+def _target(at: str | None, before: str | None) -> str | None:
+    if before is None:
+        return at
+    if at:
+        raise click.UsageError("Give either a time or --before.")
+    return f"before:{parse_target(f'before:{before}').value}"
 
 
 @command(HEADING)
@@ -35,8 +53,36 @@ def backup(kind: str, repository: str | None) -> None:
     sessions.execute(cluster.repository.name, words, "root")
 
 
+@command(HEADING, "accidents")
+@click.argument("tables", nargs=-1)
+@click.option("--since", default="24h", show_default=True, metavar="TIME", help="An age or a time.")
+@click.option("--until", metavar="TIME", help="An age or a time; by default, now.")
+@click.option("--database", metavar="NAME", help="Only this database.")
+@click.option("--json", "is_json", is_flag=True, help="Print JSON.")
+def list_accidents(
+    tables: Sequence[str], since: str, until: str | None, database: str | None, is_json: bool
+) -> None:
+    """List each DROP, TRUNCATE, and large DELETE or UPDATE, newest first.
+
+    It reads the WAL archive on the repository host, and changes no data.
+
+    \b
+        pgha accidents
+        pgha accidents public.orders --since 3d --until "2026-03-01 15:00+01:00"
+    """
+    start, end = parse_moment(since, time()), parse_moment(until, time()) if until else math.inf
+    if start > min(end, time()):
+        raise ClusterError(
+            f"--since {local(start)} is {'after --until' if start > end else 'in the future'}",
+            "Use an earlier time for --since, such as 7d.",
+        )
+    question = accidents.Question(start, end, names.split(tables), database, program())
+    accidents.show(enter("accidents"), question, is_json)
+
+
 @command(HEADING)
 @click.argument("target", required=False)
+@BEFORE
 @click.option("--preview", is_flag=True, help="Only show what the restore would do.")
 @click.option(
     "--undo",
@@ -45,8 +91,9 @@ def backup(kind: str, repository: str | None) -> None:
 )
 @options("repository", "confirm")
 def restore(
-    target: str | None, preview: bool, undo: bool, repository: str | None, confirm: str | None
-) -> None:
+    target: str | None, before: str | None, preview: bool, undo: bool, repository: str | None,
+    confirm: str | None,
+) -> None:  # fmt: skip
     """Restore the whole cluster to an earlier time, in place. The old data is kept.
 
     It asks for the cluster's name first. TARGET is `latest`, a time with its zone, or what
@@ -55,8 +102,12 @@ def restore(
     \b
         pgha restore "2026-03-01 14:29+01:00" --preview
         pgha restore "2026-03-01 14:29+01:00"
+        pgha restore --before 7341-2-3E54DA8
         pgha restore --undo 20260301T143512Z
     """
+    if before and undo:
+        raise click.UsageError("--undo takes the time of a restore, and not --before.")
+    target = _target(target, before)
     if not (target or undo):
         raise ClusterError("no time given", "Add one, such as 2026-03-01 14:29+01:00.")
     more = ["--dry"] if preview else []
@@ -66,25 +117,48 @@ def restore(
 
 @command(HEADING, "restore-table")
 @click.argument("tables", nargs=-1)
-@click.option("--at", "target", required=True, metavar="TIME", help="The time, with its zone.")
+@click.option("--at", metavar="TIME", help="The time, with its zone.")
+@BEFORE
+@click.option("--put-back", "puts_back", is_flag=True, help="Put them back into the live database.")
+@click.option(
+    "--lost-rows", is_flag=True, help="Only the rows that the accident deleted or changed."
+)
 @click.option("--limit", metavar="HOST", hidden=True)
 @options("database", "load")
+@YES
 def restore_table(
-    tables: Sequence[str], target: str, limit: str | None, database: str | None, load: str | None
-) -> None:
-    """Restore tables to an earlier time, beside the live data.
+    tables: Sequence[str], at: str | None, before: str | None, puts_back: bool, lost_rows: bool,
+    limit: str | None, database: str | None, load: str | None, yes: bool,
+) -> None:  # fmt: skip
+    """Restore tables, rows or a database, while the cluster keeps running.
+
+    Without TABLES, this restores the whole database. Without --put-back, --lost-rows or --load, it
+    only writes a dump. A table that --put-back replaces is kept under another name.
 
     \b
+        pgha restore-table public.orders --before 7341-2-3E54DA8 --put-back
+        pgha restore-table public.orders --before 7341-2-3E54DA8 --lost-rows
         pgha restore-table public.orders --at "2026-03-01 14:29+01:00" --load
         pgha restore-table --database shop --at "2026-03-01 14:29+01:00"
     """
-    data = {
-        "target": target,
-        "tables": ",".join(tables) or None,
-        "database": database,
-        "load": load,
-    }
-    run("restore-table", data, *([f"--limit={limit}"] if limit else []))
+    if not (target := _target(at, before)):
+        raise click.UsageError(
+            "Give --at with a time, or --before with a line of `pgha accidents`."
+        )
+    if load and (puts_back or lost_rows):
+        raise click.UsageError("--load cannot be combined with --put-back or --lost-rows.")
+    if lost_rows and not (before and tables):
+        raise click.UsageError("--lost-rows needs a table, and --before.")
+    if puts_back or lost_rows or (load and not tables):
+        moment, tables = parse_target(target), names.split(tables)
+        cluster = enter("restore-table --put-back", not yes)
+        name, folder = database or cluster.app.database, scripts.state_folder(inventory())
+        put_back.restore(
+            cluster, put_back.Request(moment, name, tables, lost_rows, puts_back, folder)
+        )
+    else:
+        data = {"target": target, "tables": ",".join(tables) or None, "database": database}
+        run("restore-table", {**data, "load": load}, *([f"--limit={limit}"] if limit else []))
 
 
 @command(HEADING, "test-backup")
@@ -98,16 +172,18 @@ def test_backup() -> None:
 
 
 @command(HEADING)
-@click.argument("target", default="latest")
+@click.argument("target", required=False)
+@BEFORE
 @click.option("--preview", is_flag=True, help="Only show what the clone would do.")
 @options("confirm")
-def clone(target: str, preview: bool, confirm: str | None) -> None:
+def clone(target: str | None, before: str | None, preview: bool, confirm: str | None) -> None:
     """Make this cluster a copy of another one, at any time.
 
     The setting `clone_source` names the other one.
 
     \b
         pgha clone latest
+        pgha clone --before 7341-2-3E54DA8
     """
     more = ["--dry"] if preview else []
-    run("clone", {"target": target, "confirm": confirm}, *more)
+    run("clone", {"target": _target(target, before) or "latest", "confirm": confirm}, *more)

@@ -30,14 +30,15 @@ def test_a_dry_run_prints_the_summary_once_and_needs_no_confirmation(secrets_fil
     assert "Traceback" not in run.output
     assert "Starting operation" not in run.output
     assert run.stderr.count("Restore of pgha to") == 1
-    summary = run.stderr[run.stderr.index("Restore of pgha to") :].splitlines()[:7]
-    old_data = summary[5].split()[4]
+    summary = run.stderr[run.stderr.index("Restore of pgha to") :].splitlines()[:8]
+    old_data = summary[6].split()[4]
     assert summary == [
         "Restore of pgha to time 2026-03-01 11:00:00.000000+00",
         "  from         backup 20260301-010000F (2026-03-01 01:01:00 UTC) of repository main",
         "  timeline     1",
         "  primary      @fake/node1; the replicas are re-created from it",
         "  disk space   2158 MiB on each of @fake/node1, @fake/node2, @fake/node3",
+        "               the data, a tenth more, and 2048 MiB that stay free",
         f"  old data     kept in {old_data} on each of them",
         "  lost         everything committed after the target; only the old data still has it",
     ]

@@ -127,11 +127,13 @@ def orders() -> int:
 
 
 def test_restore_a_table(accident: None) -> None:
-    output = run(printed("restore", "restore-table public.orders"))
-    (schema,) = set(re.findall(r"restored_\w+", output))
+    output = run(printed("restore", "restore-table public.orders --at"))
+    (schema,) = set(re.findall(r"replaced_\w+", output))
     with bed.connect(bed.RW) as connection:
-        for start in ("INSERT INTO orders", "DROP SCHEMA"):
-            connection.execute(re.sub(r"restored_\w+", schema, printed("restore", start)).encode())
+        connection.execute(
+            re.sub(r"replaced_\w+", schema, printed("restore", "DROP SCHEMA")).encode()
+        )
+    run("pgha restore-table orders --at latest")
     assert orders() == 10
     run_on("pgbackrest", printed("restore", "sudo rm -r /data/pgha-restore-test/dumps"))
 

@@ -19,7 +19,6 @@ CREATE TABLE sold_later PARTITION OF sold FOR VALUES FROM (500) TO (100000);
 INSERT INTO sold SELECT generate_series(1, 1000);
 """
 
-# As in docs/restore.md.
 RESTORE_LARGE_OBJECTS = """
 WITH lost AS MATERIALIZED (SELECT lo_create(loid) AS loid FROM (
     SELECT loid FROM {0}.pgha_large_objects EXCEPT SELECT oid FROM pg_largeobject_metadata) AS ids)
@@ -96,6 +95,6 @@ def test_a_whole_database_is_restored_as_a_dump(cleaned_up: None) -> None:
 def test_a_missing_table_is_an_error_and_leaves_nothing_behind(cleaned_up: None) -> None:
     run = restore(target="latest", tables="never_there", load="yes")
     assert run.code != 0
-    assert "could not find table never_there at the target" in run.stderr
+    assert "could not find table never_there in the database app at the target" in run.stderr
     assert bed.on("pgbackrest", f"ls -A {DUMPS}") == ""
     assert schemas() == []

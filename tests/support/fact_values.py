@@ -67,7 +67,7 @@ from facts.sites import Sites
 from facts.tls import CertificateFiles
 from operations.patroni.members import REPLAYING
 from operations.procedures.restore.plan import RestorePlan
-from operations.procedures.restore.tables import TableRestore
+from operations.procedures.restore.tables import Recovery, TableRestore
 from operations.util.files import Directory, File
 from pgha.agents.site_guard.lag import Lag
 from pgha.agents.site_guard.protocol import Member, Site
@@ -241,9 +241,7 @@ TABLE_RESTORE = TableRestore(
     target="2026-03-01 12:00:00Z",
     database="app",
     tables=("public.orders", "items"),
-    settings="recovery_target_timeline = '3'",
-    backups=("20260301-010000F",),
-    size=100 << 20,
+    recovery=Recovery("recovery_target_timeline = '3'", ("20260301-010000F",), 100 << 20),
     schema="restored_20260301_130000",
     file="/data/pgha-restore-test/dumps/app-20260301_130000.dump",
     load=True,

@@ -232,7 +232,9 @@ def _arguments(
     given = case.get("arguments", {})
     values: dict[str, Any] = {"secrets": SECRETS, "replaced": [], **given}
     values["plan"] = replace(fact_values.PLAN, **given.get("plan", {}))
-    values["request"] = replace(fact_values.TABLE_RESTORE, **given.get("request", {}))
+    request = replace(fact_values.TABLE_RESTORE, **given.get("request", {}))
+    recovery = replace(request.recovery, **given.get("recovery", {}))
+    values["request"] = replace(request, recovery=recovery)
     is_upgrade = operation.__module__.startswith("operations.procedures.upgrade")
     if is_upgrade:
         values["plan"] = fact_values.MAJOR_PLAN

@@ -120,6 +120,8 @@ USES = {
     "test-backup": Use("test-backup"),
     "restore-table": Use("restore-table public.orders --at latest"),
     "restore-table --load": Use("restore-table public.orders --at latest --load"),
+    "restore-table --put-back": Use("restore-table public.orders --at latest --put-back"),
+    "accidents": Use("accidents"),
     "restore": Use("restore latest --confirm pgha"),
     "restore --undo": Use("restore --undo 20260201T000000Z --confirm pgha", {"was_restored": True}),
     "clone": Use("clone latest --confirm pgha", settings={"clone_source": SOURCE}),

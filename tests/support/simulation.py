@@ -26,7 +26,7 @@ from facts.gate import Gate
 from facts.host import DataDirectory, HostIdentity
 from facts.sites import Sites
 from operations import checks, run, sessions
-from operations.procedures import drill
+from operations.procedures import accidents, drill, put_back
 from operations.procedures.importing import actions
 from operations.util import other_site
 from pgha.agents.site_guard import protocol
@@ -358,6 +358,7 @@ def _replace_sessions(simulation: Simulation) -> None:
     sessions._ssh = simulation.ssh  # type: ignore[assignment]
     for name in ("begin", "show", "move_writes", "finish"):
         setattr(actions, name, note)
+    accidents.show = put_back.restore = note  # type: ignore[assignment]
     drill._run_trials = lambda *_: note() or []
     # After an adoption, `pgha` becomes a deploy.
     vars(moving_in)["os"] = SimpleNamespace(execv=lambda *_: sys.exit(0))

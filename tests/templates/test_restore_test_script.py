@@ -269,7 +269,7 @@ def test_a_whole_database_is_dumped_unchanged(restore_test: RestoreTest) -> None
     options = (restore_test.folder / "dumped").read_text().split()
     assert options[:5] == ["-h", str(restore_test.work), "-U", "postgres", "-Fc"]
     assert "-n" not in options
-    assert not (restore_test.folder / "moved").exists()
+    assert "SET SCHEMA" not in (restore_test.folder / "moved").read_text()
 
 
 def test_recovery_ends_at_the_target(restore_test: RestoreTest) -> None:
@@ -297,7 +297,7 @@ def test_an_older_backup_is_tried_if_the_newest_does_not_lead_to_the_target(
 def test_a_missing_table_fails_and_leaves_no_dump(restore_test: RestoreTest) -> None:
     done = dump(restore_test, "orders nothing")
     assert done.returncode == 1
-    assert "could not find table nothing at the target" in done.stderr
+    assert "could not find table nothing in the database app at the target" in done.stderr
     assert list((restore_test.work / "dumps").iterdir()) == []
 
 

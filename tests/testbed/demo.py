@@ -71,6 +71,10 @@ Try next:
   Open a session on the primary, wherever it is:
     {pgha} psql app
 
+  Drop a table, and find that accident. The last line of the list puts the table back:
+    {pgha} psql app -c "CREATE TABLE orders AS SELECT 7 AS id" -c "DROP TABLE orders"
+    {pgha} accidents
+
   Deploy again. That changes nothing until you change a setting in {SETTINGS}:
     {pgha} deploy
 

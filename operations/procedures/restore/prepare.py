@@ -131,10 +131,10 @@ def new_plan(
             )
     recovery_target = parse_target(target)
     backups, archive = read_repository(source, recovery_target)
+    path = find_path(recovery_target, backups["backups"], archive, backups["now"])
     _refuse_earlier_database(cluster, source, backups)
     is_other = _is_other_database(cluster, backups["system"], hosts)
     _require_main_repository(cluster, creates_stanza=is_other and not source.config)
-    path = find_path(recovery_target, backups["backups"], archive, backups["now"])
     path = skip_tablespaces(path, read_tablespaces(source, path))
     needed_mib = _require_space(cluster, path, hosts)
     directories = [d for progress in hosts.values() for d in progress["directories"].values()]
@@ -153,14 +153,15 @@ def new_plan(
     )
     backup = path.backups[0]
     older = f", or one of {len(path.backups) - 1} older backups" if len(path.backups) > 1 else ""
-    names = ", ".join(hosts)
     ended = f"{datetime.fromtimestamp(backup.stop_time, UTC):%Y-%m-%d %H:%M:%S} UTC"
-    lost = "everything in this cluster" if plan.origin else "everything committed after the target"
+    later = "from this transaction on" if recovery_target.kind == "before" else "after the target"
+    lost = "everything in this cluster" if plan.origin else f"everything committed {later}"
     rows = [
         ("from", f"backup {backup.label} ({ended}) of {source.name}{older}"),
         ("timeline", str(plan.timeline)),
         ("primary", f"{plan.host}; the replicas are re-created from it"),
-        ("disk space", f"{needed_mib} MiB on each of {names}"),
+        ("disk space", f"{needed_mib} MiB on each of {', '.join(hosts)}"),
+        ("", f"the data, a tenth more, and {cluster.postgresql.min_free_mib} MiB that stay free"),
         ("old data", f"kept in {plan.old_data(cluster)} on each of them"),
         ("lost", f"{lost}; only the old data still has it"),
     ]

@@ -110,7 +110,8 @@ def recover_to_target(node: Node, plan: RestorePlan) -> Commands:
     if is_recovered or is_swapped(node.cluster, plan, progress):
         host.noop("already recovered to the target")
         return
-    say(f"this may take long; to watch it: `journalctl -fu pgha-restore@recover` on {host.name}")
+    if state.is_executing:
+        say(f"this may take long; watch `journalctl -fu pgha-restore@recover` on {host.name}")
     yield from _run_step(node.cluster, "recover")
 
 
@@ -179,6 +180,7 @@ def script_files(
         repository=plan.repository,
         # The script passes this as an argument. Only postgresql.conf needs the quotes.
         target=target.recovery_setting.replace("'", ""),
+        inclusive=target.inclusive,
         timeline=timeline,
         follow="current" if is_current else timeline,
         highest=highest,

@@ -5,12 +5,15 @@ from typing import Any, TypeVar
 
 from pyinfra.api import FactBase
 
+from facts.archive import ArchivedSegment
 from facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from facts.ssh import SshKeys
-from operations import run
+from operations import postgresql, run
 from operations.pgbackrest import repositories
 from operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
 from operations.util.reading import read
+from operations.util.screen import step
+from operations.util.wait import within
 from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -19,6 +22,7 @@ from pgha.procedures.restore.targets import Target
 from pgha.settings.repositories import MAIN
 
 T = TypeVar("T")
+ARCHIVE_SECONDS = 90.0  # PostgreSQL retries failed archiving after a minute
 
 
 @dataclass(frozen=True)
@@ -92,6 +96,8 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
             if older and could_reach(target, older["backups"]):
                 backups, earlier = older, number
                 break
+            if older and older["backups"] and target.kind == "time":
+                backups, earlier = older, number  # so that a refusal names the oldest backup of all
     archive = source.read(ArchiveListing, database=earlier)
     if backups is None or archive is None:
         raise ClusterError(
@@ -99,6 +105,19 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
             f"Run `{source.command} info` there to see why.",
         )
     return backups, archive
+
+
+def archive_now(node: Node) -> list[str]:
+    """Let the primary archive its current segment; return a warning if that has failed."""
+    with step("archive the newest WAL"):
+        segment = postgresql.switch_wal(node)
+        arguments = {"stanza": node.cluster.stanza, "segment": segment}
+        if segment and within(
+            lambda: read(ArchivedSegment, node.name, True, **arguments), ARCHIVE_SECONDS
+        ):
+            return []
+    reason = f"{segment} is not archived yet, see `pgha check`" if segment else "no primary answers"
+    return [f"the newest transactions may be missing: {reason}"]
 
 
 def abandoned(target: Target, path: RecoveryPath, archive: Archive) -> list[str]:

@@ -20,7 +20,7 @@ from operations.util.screen import say
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore.pitr import find_path
-from pgha.procedures.restore.targets import TARGET_HINT, parse_target
+from pgha.procedures.restore.targets import TARGET_HINT, Target, parse_target
 from pgha.procedures.upgrade.major import at_version
 from pgha.secrets import Secrets
 from pgha.settings.repositories import MAIN
@@ -39,30 +39,60 @@ DATABASE = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]*")
 
 
 @dataclass(frozen=True)
-class TableRestore:
-    """What to restore, from which backup, and where the result goes.
+class Recovery:
+    """How a temporary copy reaches its target.
 
-    + tables: with or without their schema; empty for the whole database
     + settings: lines of postgresql.conf that end the recovery at the target
     + backups: labels, in the order in which they are tried
     + size: of the largest backup's database, in bytes
+    + notes: what the copy does not include
+    + earlier: for a target before a major upgrade, the version and the number of that database
+    """
+
+    settings: str
+    backups: tuple[str, ...]
+    size: int
+    notes: tuple[str, ...] = ()
+    earlier: tuple[int, int] | None = None
+
+
+@dataclass(frozen=True)
+class TableRestore:
+    """What to restore, and where the result goes.
+
+    + tables: with or without their schema; empty for the whole database
     + schema: the new schema of the live database that the tables are loaded into
     + file: the dump on the repository host
-    + notes: what the tables do not include
-    + earlier: for a target before a major upgrade, the version and the number of that database
     """
 
     target: str
     database: str
     tables: tuple[str, ...]
-    settings: str
-    backups: tuple[str, ...]
-    size: int
+    recovery: Recovery
     schema: str
     file: str
     load: bool
-    notes: tuple[str, ...] = ()
-    earlier: tuple[int, int] | None = None
+
+
+def recovery_to(cluster: Cluster, target: Target) -> Recovery:
+    """Return the recovery to a target; raises ClusterError if no backup leads there."""
+    backups, archive = read_repository(own_repository(cluster, MAIN), target)
+    path = find_path(target, backups["backups"], archive, backups["now"])
+    number = backups["database"]
+    timeline = "current" if target.kind == "backup" else "latest"
+    return Recovery(
+        settings=f"recovery_target_timeline = '{timeline}'\nrecovery_target_action = promote\n"
+        f"recovery_target_inclusive = {target.inclusive}\n{target.recovery_setting}",
+        backups=tuple(backup.label for backup in path.backups),
+        size=max(backup.size for backup in path.backups),
+        notes=tuple(abandoned(target, path, archive)),
+        earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
+    )
+
+
+def suffix() -> str:
+    """Return the current time for the name of a new schema, database or dump."""
+    return stamp().lower().rstrip("z").replace("t", "_")
 
 
 @report_errors()
@@ -82,25 +112,15 @@ def request_of_run(cluster: Cluster) -> TableRestore:
     _require_names(database, tables)
     if load:
         _require_loadable(cluster, database, tables)
-    target = parse_target(options.target)
-    backups, archive = read_repository(own_repository(cluster, MAIN), target)
-    path = find_path(target, backups["backups"], archive, backups["now"])
-    number = backups["database"]
-    timeline = "current" if target.kind == "backup" else "latest"
-    settings = f"recovery_target_timeline = '{timeline}'\nrecovery_target_action = promote\n"
-    now = stamp().lower().rstrip("z").replace("t", "_")
+    now = suffix()
     return TableRestore(
         target=options.target,
         database=database,
         tables=tables,
-        settings=settings + target.recovery_setting,
-        backups=tuple(backup.label for backup in path.backups),
-        size=max(backup.size for backup in path.backups),
+        recovery=recovery_to(cluster, parse_target(options.target)),
         schema=f"restored_{now}",
         file=f"{cluster.pgbackrest.restore_test_path}/dumps/{database}-{now}.dump",
         load=load,
-        notes=tuple(abandoned(target, path, archive)),
-        earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
     )
 
 
@@ -110,7 +130,7 @@ def _require_names(database: str, tables: tuple[str, ...]) -> None:
             raise ClusterError(
                 f"cannot restore a table named {name!r}",
                 "Use names such as tables=public.orders,items. For names with capitals or special"
-                " characters, name no tables, and dump the whole database.",
+                " characters, use `pgha restore-table --put-back`, or dump the whole database.",
             )
     if not DATABASE.fullmatch(database):
         raise ClusterError(
@@ -123,7 +143,7 @@ def _require_loadable(cluster: Cluster, database: str, tables: tuple[str, ...]) 
     if not tables:
         raise ClusterError(
             "cannot load a whole database beside the live one",
-            f"Name tables, or leave {option('load')} out and load the dump into a new database.",
+            f"Name tables, or leave {option('load')} out. `pgha restore-table --load` can load it.",
         )
     owner = cluster.databases[database].owner if database in cluster.databases else None
     if owner not in cluster.password_roles:
@@ -139,8 +159,8 @@ def dump(node: Node, request: TableRestore) -> Commands:
     """Restore a temporary copy of the cluster, recover it to the target, and dump the tables."""
     say(f"this may take long; `systemctl status {UNIT}` on {host.name} shows if it runs")
     arguments = [
-        request.file, request.database, request.schema, " ".join(request.tables), request.settings,
-        str(request.size), *request.backups,
+        request.file, request.database, request.schema, " ".join(request.tables),
+        request.recovery.settings, str(request.recovery.size), *request.recovery.backups,
     ]  # fmt: skip
     last = read(LastRun, fresh=True, unit=UNIT)
     if state.is_executing and last and last["running"]:
@@ -160,9 +180,9 @@ def dump(node: Node, request: TableRestore) -> Commands:
 
 
 def _earlier_programs(node: Node, request: TableRestore) -> list[str]:
-    if request.earlier is None:
+    if request.recovery.earlier is None:
         return []
-    version, number = request.earlier
+    version, number = request.recovery.earlier
     programs = at_version(node, version).platform.postgresql_bin
     if state.is_executing and read(MissingDirectories, paths=[programs]):
         raise ClusterError(
@@ -204,7 +224,7 @@ def print_result(request: TableRestore) -> None:
             rows.insert(0, ("loaded into", f"schema {request.schema} of {request.database}"))
         tables = ", ".join(request.tables) or "all tables"
         lines = ["", f"Restore of {tables} in {request.database} to {request.target} is done"]
-        rows += [("note", note) for note in request.notes]
+        rows += [("note", note) for note in request.recovery.notes]
         lines += [*fields(rows), "  Nothing of this is removed automatically."]
         run.report("\n".join(lines))
     host.noop("this only prints the result")

@@ -54,6 +54,12 @@ def test_a_failover_finds_the_replica_that_has_the_last_commit() -> None:
     assert PARIS.sql("SELECT id FROM orders") == "7"
 
 
+def test_an_accident_is_found_and_undone() -> None:
+    PARIS.sql("DROP TABLE orders")
+    PARIS.run(PARIS.run("pgha accidents").splitlines()[-1])
+    assert PARIS.sql("SELECT id FROM orders") == "7"
+
+
 def test_a_restore_brings_a_table_back() -> None:
     before = PARIS.sql("SELECT clock_timestamp()")
     PARIS.sql("DROP TABLE orders")

@@ -1,5 +1,5 @@
 host: pgbackrest
-arguments: {request: {tables: [], database: shop, backups: [b, a]}}
+arguments: {request: {tables: [], database: shop}, recovery: {backups: [b, a]}}
 facts:
   LastRun: succeeded
 commands:

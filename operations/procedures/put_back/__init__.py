@@ -1,0 +1,77 @@
+"""Bring tables, rows or a database from an earlier time back into the running cluster.
+
+The repository host restores a temporary copy. Its data passes through this process to the primary.
+"""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from operations import sessions
+from operations.procedures.importing.session import LOCK_TIMEOUT, SessionError
+from operations.procedures.put_back import database, rows, tables
+from operations.procedures.put_back.copy import Database, on_primary, restored
+from operations.procedures.restore.source import archive_now
+from operations.procedures.restore.tables import suffix
+from operations.util.screen import tell
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.procedures.restore.targets import Target
+from pgha.text import some
+
+NAME_BYTES = 63
+
+
+@dataclass(frozen=True)
+class Request:
+    """What to restore; without tables, the whole database.
+
+    + puts_back: otherwise rows are only shown, and a database gets a new name
+    + folder: for the list of rows, on the control machine
+    """
+
+    target: Target
+    database: str
+    tables: Sequence[str]
+    only_rows: bool
+    puts_back: bool
+    folder: Path
+
+
+def restore(cluster: Cluster, request: Request) -> None:
+    node = sessions.member(cluster.repository.name)
+    live = on_primary(sessions.primary(), request.database)
+    if not request.tables:
+        if not request.puts_back:
+            start = live.name.encode()[: NAME_BYTES - len(suffix()) - 1].decode(errors="ignore")
+            live = live.other(f"{start}_{suffix()}")
+        database.make_room(live)
+    elif live.name not in (databases := live.neighbors()):
+        raise ClusterError(
+            f"there is no database {live.name}; the cluster has {some(databases, 20)}",
+            "Name another one with --database. To put back a dropped database, name no table.",
+        )
+    if request.target.kind != "before":  # the search has found that one in the archive
+        for note in archive_now(node):
+            tell(f"Warning: {note}.")
+    try:
+        _restore(node, live, request)
+    except SessionError as error:
+        if error.code != LOCK_TIMEOUT:
+            raise
+        raise ClusterError(
+            "could not lock the tables, so nothing was changed: another transaction uses them",
+            "Find it in pg_stat_activity, end it, and run this again.",
+        ) from None
+
+
+def _restore(node: Node, live: Database, request: Request) -> None:
+    if request.only_rows:
+        file = request.folder / f"lost-rows-{request.target.value}.csv"
+        rows.undo(node, live, request.target, request.tables, request.puts_back, file)
+        return
+    with restored(node, request.target, request.database) as copy:
+        if request.tables:
+            tables.put_back(copy, live, request.tables, suffix())
+        else:
+            database.load(copy, live)

@@ -1,0 +1,146 @@
+"""A temporary copy of the cluster at an earlier time, on the repository host."""
+
+import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, replace
+from functools import cached_property
+from itertools import chain
+from typing import Any
+
+from facts import MARK, own_output
+from operations.pgbackrest.repositories import KEEP_RESERVE
+from operations.pgbackrest.restore_test import RESTORE_TEST
+from operations.procedures.importing.session import Session, Tools
+from operations.procedures.put_back.streams import Receiver, output_of
+from operations.procedures.restore.tables import HINT, recovery_to
+from operations.util.screen import Line, step, tell
+from pgha import PROJECT
+from pgha.cluster import SOCKET_DIR, Node
+from pgha.errors import ClusterError
+from pgha.procedures.restore.targets import Target
+from pgha.procedures.upgrade.major import at_version
+from pgha.sql import OWN_SESSION, literal
+from pgha.text import some
+
+READY = "the copy is ready"
+LAST_LINES = 10  # of a restore that has failed
+# Values look the same on both sides. Event triggers would run their code as the superuser.
+OPTIONS = (
+    f"{OWN_SESSION} -c idle_in_transaction_session_timeout=0 -c search_path=pg_catalog"
+    " -c event_triggers=off -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3"
+    " -c lc_monetary=C"
+)
+
+
+def sql(name: str) -> str:
+    """Return the SQL in a file of templates/put_back."""
+    return (PROJECT / "templates" / "put_back" / f"{name}.sql").read_text()
+
+
+def array(values: Sequence[object], kind: str = "oid") -> str:
+    return f"ARRAY[{', '.join(literal(str(value)) for value in values)}]::{kind}[]"
+
+
+@dataclass(frozen=True)
+class Database:
+    """A database of the primary or of the copy, for the superuser.
+
+    + folder: has the socket
+    """
+
+    tools: Tools
+    where: str
+    folder: str
+    port: int
+    name: str
+
+    @property
+    def conninfo(self) -> str:
+        name = self.name.replace("\\", "\\\\").replace("'", "\\'")
+        return f"host={self.folder} port={self.port} dbname='{name}' options='{OPTIONS}'"
+
+    @cached_property
+    def session(self) -> Receiver:
+        return Receiver(self.tools, self.where, self.conninfo)
+
+    def other(self, name: str = "postgres") -> "Database":
+        return replace(self, name=name)
+
+    def command(self, program: str, *arguments: str) -> str:
+        return self.tools.command(program, "-d", self.conninfo, *arguments)
+
+    def output(self, script: str, stdin: str = "") -> Iterator[bytes]:
+        return output_of(self.tools, script, stdin)
+
+    def send(self, query: str, receiver: Receiver, table: str, line: Line) -> None:
+        """Copy the result of a query into a table of another session."""
+        psql = self.command("psql", "-Xqv", "ON_ERROR_STOP=1")
+        rows = self.output(psql, f"SET client_encoding = UTF8;\nCOPY ({query}) TO STDOUT")
+        receiver.feed(chain([f"COPY {table} FROM STDIN;\n".encode()], rows, [b"\\.\n"]), line)
+
+    def neighbors(self) -> list[str]:
+        """Return the names of all databases on this server."""
+        with closing(self.other().session) as session:
+            query = "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2"
+            return [row["datname"] for row in session.rows(f"{query} AND oid <> 1 ORDER BY 1")]
+
+
+def on_primary(primary: Node, name: str) -> Database:
+    tools = Tools(primary.name, primary.platform.postgresql_bin)
+    return Database(tools, primary.name, SOCKET_DIR, primary.cluster.postgresql.port, name)
+
+
+@contextmanager
+def restored(
+    node: Node, target: Target, name: str, title: str = "restore a copy"
+) -> Iterator[Database]:
+    """Yield a database as it was. The host removes the copy when this block or process ends."""
+    recovery, folder = recovery_to(node.cluster, target), node.cluster.pgbackrest.restore_test_path
+    for note in recovery.notes:
+        tell(f"Warning: {note}.")
+    programs, variables = node.platform.postgresql_bin, []
+    if recovery.earlier:
+        programs = at_version(node, recovery.earlier[0]).platform.postgresql_bin
+        variables = [f"PGHA_BIN={programs}", "PGHA_ARCHIVE={}-{}".format(*recovery.earlier)]
+    words = ["env", "-u", "PGPORT", *variables, KEEP_RESERVE, folder, RESTORE_TEST, "open"]
+    words += [recovery.settings, str(recovery.size), *recovery.backups]
+    copy = Database(Tools(node.name, programs), f"the copy on {node.name}", folder, 5432, name)
+    process: Any = copy.tools.start(f"echo {MARK}; exec {shlex.join(words)} 3<&0 2>&1")
+    try:
+        with step(title) as line:
+            line.detail = f"from backup {recovery.backups[0]}"
+            _wait_until_ready(process, node)
+        if name not in (databases := copy.neighbors()):
+            raise ClusterError(
+                f"there was no database {name} at the target",
+                f"Name one of {some(databases, 20)} with --database.",
+            )
+        with closing(copy.session):
+            _roll_back_prepared(copy.session)
+            yield copy
+    finally:
+        process.communicate()
+
+
+def _wait_until_ready(process: Any, node: Node) -> None:
+    lines = []
+    for raw in process.stdout:
+        lines.append(raw.decode(errors="replace").rstrip())
+        if lines[-1] == READY:
+            return
+    if lines and "usage:" in lines[-1]:
+        raise ClusterError(
+            f"{node.name} has the scripts of an earlier version of pgha",
+            "Run `pgha deploy --phases pgbackrest` first.",
+        )
+    reason = own_output(lines)[-LAST_LINES:] or [process.stderr.read().decode(errors="replace")]
+    raise ClusterError("\n    ".join([f"could not restore a copy on {node.name}", *reason]), HINT)
+
+
+def _roll_back_prepared(session: Session) -> None:
+    """End the transactions that were prepared but not committed; they hold their locks."""
+    session.run(
+        "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts"
+        " WHERE database = current_database() \\gexec\n"
+    )

@@ -1,0 +1,233 @@
+-- Functions that find the rows that one transaction has deleted or changed, and put them back.
+
+-- In the copies ---------------------------------------------------------------------------------
+
+-- Each table's name in FROM, its primary key as an expression, and its columns.
+CREATE TEMP VIEW shapes AS
+SELECT c.oid::int8 AS id, c.oid::regclass::text AS name,
+    concat(CASE WHEN relkind = 'r' THEN 'ONLY ' END, c.oid::regclass) AS source,
+    (SELECT 'ROW(' || string_agg(format('t.%I', attname), ', ' ORDER BY array_position(conkey, attnum)) || ')::text'
+        FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey)) AS key,
+    (SELECT jsonb_agg(jsonb_build_object('number', attnum, 'name', attname, 'is_key', attnum = ANY (conkey)))
+        FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns
+FROM pg_class c LEFT JOIN pg_constraint ON conrelid = c.oid AND contype = 'p' WHERE relkind IN ('r', 'p');
+
+-- Tables, their children, and the tables that foreign keys change together with them.
+CREATE FUNCTION pg_temp.affected(tables oid[]) RETURNS SETOF shapes LANGUAGE sql AS $$
+    WITH RECURSIVE affected (id) AS (
+        SELECT unnest(tables)
+        UNION SELECT child FROM affected JOIN (
+            SELECT confrelid, conrelid FROM pg_constraint
+            WHERE contype = 'f' AND conparentid = 0 AND confdeltype NOT IN ('a', 'r')
+            UNION ALL SELECT inhparent, inhrelid FROM pg_inherits
+        ) link (parent, child) ON parent = id
+    )
+    SELECT * FROM shapes WHERE id::oid IN (TABLE affected) AND NOT EXISTS (
+        SELECT FROM pg_partition_ancestors(id::oid) WHERE relid <> id::oid AND relid IN (TABLE affected))
+$$;
+
+-- Keep the rows of a table whose version differs from the one in a file. Return NULL without any.
+CREATE FUNCTION pg_temp.find_lost(relation int8, file text) RETURNS jsonb LANGUAGE plpgsql AS $$
+DECLARE
+    shape shapes := (SELECT s FROM shapes s WHERE id = relation);
+    lost text := format('pgha_lost_rows.lost_%s', relation);
+    number int8;
+    added int8;
+BEGIN
+    IF shape.key IS NULL THEN -- the transaction itself has created the table or its key
+        RETURN NULL;
+    END IF;
+    CREATE SCHEMA IF NOT EXISTS pgha_lost_rows;
+    CREATE TEMP TABLE versions (key text, version xid) ON COMMIT DROP;
+    EXECUTE format('COPY versions FROM %L (FORMAT binary); ANALYZE versions', file);
+    EXECUTE format(
+        'CREATE UNLOGGED TABLE %s AS SELECT v.version AS pgha_version, t.* FROM %s t'
+        ' LEFT JOIN versions v ON v.key = %s WHERE v.version IS DISTINCT FROM t.xmin', lost, shape.source, shape.key);
+    GET DIAGNOSTICS number = ROW_COUNT;
+    EXECUTE format('SELECT (SELECT count(*) FROM versions) - (SELECT count(*) FROM %s) + count(*)'
+        ' FROM %s WHERE pgha_version IS NULL', shape.source, lost) INTO added;
+    RETURN CASE WHEN number > 0 THEN to_jsonb(shape) || jsonb_build_object('copy', lost::regclass::int8, 'added', added) END;
+END $$;
+
+-- On the primary --------------------------------------------------------------------------------
+
+-- The same table, even if it was renamed; otherwise the one with its name.
+CREATE FUNCTION pg_temp.today(shape jsonb) RETURNS oid LANGUAGE sql AS $$
+    SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND relnamespace::regnamespace::text !~ '^"?replaced_\d{8}_'
+        AND oid IN ((shape ->> 'id')::oid, to_regclass(shape ->> 'name'))
+    ORDER BY oid <> (shape ->> 'id')::oid LIMIT 1
+$$;
+
+-- Today's columns with the names that they had. `equals` is the operator of the primary key.
+CREATE FUNCTION pg_temp.columns(shape jsonb)
+RETURNS TABLE (name text, old_name text, was_key bool, equals text, is_inserted bool, is_updated bool) LANGUAGE sql AS $$
+    SELECT quote_ident(attname), quote_ident(old.name), coalesce(is_key, false), equals,
+        attgenerated = '', attgenerated = '' AND attidentity <> 'a' AND equals IS NULL
+    FROM pg_temp.today(shape) today JOIN pg_attribute ON attrelid = today AND attnum > 0 AND NOT attisdropped
+    LEFT JOIN jsonb_to_recordset(shape -> 'columns') old (number int, name text, is_key bool)
+        ON CASE WHEN today = (shape ->> 'id')::oid THEN number = attnum ELSE old.name = attname END
+    LEFT JOIN LATERAL (
+        SELECT format('OPERATOR(%s.=)', opcnamespace::regnamespace) AS equals
+        FROM pg_index, unnest(indkey, indclass) key (number, class) JOIN pg_opclass c ON c.oid = class
+        WHERE indrelid = today AND indisprimary AND key.number = attnum) primary_key ON true
+    ORDER BY attnum
+$$;
+
+CREATE FUNCTION pg_temp.obstacle(shape jsonb) RETURNS text LANGUAGE sql AS $$
+    SELECT CASE WHEN shape ->> 'key' IS NULL THEN 'it has no primary key'
+        WHEN pg_temp.today(shape) IS NULL THEN 'it was dropped later'
+        WHEN (SELECT bool_or(was_key = (equals IS NULL)) OR count(equals) = 0 FROM pg_temp.columns(shape))
+        THEN 'its primary key has changed since then' END
+$$;
+
+-- For each table: the temporary table `lost` with its old rows, and the statements for them. In
+-- these, l is an old row, and t the live one.
+CREATE TEMP TABLE staged (
+    relation regclass, lost text, key text, added int8, comparison text, insertion text, reset text);
+
+-- Create the temporary table for the old rows; return the query that the copy fills it with.
+CREATE FUNCTION pg_temp.stage(shape jsonb) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE
+    relation regclass := pg_temp.today(shape);
+    live text := (SELECT source FROM shapes WHERE id = relation::int8);
+    lost text := 'lost_' || (shape ->> 'id');
+    list record;
+BEGIN
+    SELECT string_agg(old_name, ', ') AS old_names,
+        string_agg('t.' || name, ', ') AS live, string_agg('l.' || name, ', ') AS old,
+        string_agg(name, ', ') FILTER (WHERE is_inserted) AS inserted,
+        string_agg(format('%s = l.%1$s', name), ', ') FILTER (WHERE is_updated) AS updated,
+        string_agg('l.' || name, ', ') FILTER (WHERE was_key) AS key,
+        string_agg(format('t.%s %s l.%1$s', name, equals), ' AND ') FILTER (WHERE was_key) AS same_key
+    INTO list FROM pg_temp.columns(shape) WHERE old_name IS NOT NULL;
+    EXECUTE format('CREATE TEMP TABLE %s AS SELECT NULL::xid AS pgha_version, NULL::text AS pgha_state, %s'
+        ' FROM %s t WITH NO DATA', lost, list.live, live);
+    INSERT INTO staged VALUES (
+        relation, lost, list.key, (shape ->> 'added')::int8,
+        format($sql$
+            UPDATE %s l SET pgha_state = coalesce(
+                (SELECT CASE WHEN ROW(%s)::text = ROW(%s)::text THEN 'the same as before'
+                    WHEN t.xmin = l.pgha_version THEN 'changed'
+                    WHEN l.pgha_version IS NULL THEN 'deleted, inserted again later: stays'
+                    ELSE 'changed again later: stays' END FROM %s t WHERE %s),
+                CASE WHEN pgha_version IS NULL THEN 'deleted' ELSE 'changed, deleted later: stays deleted' END)
+        $sql$, lost, list.live, list.old, live, list.same_key),
+        format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %2$s FROM %s l WHERE true', relation, list.inserted, lost),
+        format('UPDATE %s t SET %s FROM %s l WHERE %s AND t.xmin = l.pgha_version', live, list.updated, lost, list.same_key));
+    RETURN format('SELECT pgha_version, NULL, %s FROM pgha_lost_rows.%s', list.old_names, lost);
+END $$;
+
+CREATE PROCEDURE pg_temp.compare() LANGUAGE plpgsql AS $$
+DECLARE
+    each staged;
+BEGIN
+    FOR each IN TABLE staged LOOP
+        EXECUTE format('%s; ANALYZE %s', each.comparison, each.lost);
+    END LOOP;
+END $$;
+
+-- Put back the rows of a table that are in a state, or only one of them. Return their number, which
+-- is 0 if a constraint refuses one.
+CREATE FUNCTION pg_temp.write(each staged, state text, place tid) RETURNS int8 LANGUAGE plpgsql AS $$
+DECLARE
+    chosen text := format('l.pgha_state = %L %s', state, 'AND l.ctid = ' || quote_literal(place));
+    number int8;
+BEGIN
+    EXECUTE format('SELECT count(*) FROM %s l WHERE %s', each.lost, chosen) INTO number;
+    IF number > 0 THEN
+        EXECUTE format('%s AND %s', CASE state WHEN 'deleted' THEN each.insertion ELSE each.reset END, chosen);
+        EXECUTE format('UPDATE %s l SET pgha_state = %L WHERE %s', each.lost, state || ': put back', chosen);
+    END IF;
+    RETURN number;
+EXCEPTION WHEN integrity_constraint_violation THEN
+    RETURN 0;
+END $$;
+
+-- Put back what is possible, by whole tables or row by row. Return whether any row was written.
+CREATE FUNCTION pg_temp.write_all(by_row bool) RETURNS bool LANGUAGE plpgsql AS $$
+DECLARE
+    each staged;
+    state text;
+    place tid;
+    number int8 := 0;
+BEGIN
+    FOR each IN TABLE staged LOOP
+        FOREACH state IN ARRAY '{changed, deleted}'::text[] LOOP
+            number := number + pg_temp.write(each, state, NULL);
+            FOR place IN EXECUTE format('SELECT ctid FROM %s WHERE pgha_state = %L AND %L', each.lost, state, by_row) LOOP
+                number := number + pg_temp.write(each, state, place);
+            END LOOP;
+        END LOOP;
+    END LOOP;
+    RETURN number > 0;
+END $$;
+
+-- Rows of tables that refer to each other can only return in one statement.
+CREATE PROCEDURE pg_temp.insert_together() LANGUAGE plpgsql AS $$
+BEGIN
+    EXECUTE (SELECT concat('WITH ' || string_agg(format(
+        'new_%s AS (%s AND pgha_state = %L), done_%1$s AS (UPDATE %1$s SET pgha_state = %4$L WHERE pgha_state = %3$L)',
+        lost, insertion, 'deleted', 'deleted: put back'), ', '), ' SELECT') FROM staged);
+EXCEPTION WHEN integrity_constraint_violation THEN
+    NULL; -- write_all finds the rows that can return
+END $$;
+
+CREATE PROCEDURE pg_temp.put_back() LANGUAGE plpgsql AS $$
+DECLARE
+    each staged;
+    command text;
+BEGIN
+    -- No row can change between its comparison and the commit. Other sessions can still read.
+    FOR each IN TABLE staged LOOP
+        EXECUTE format('LOCK %s IN SHARE ROW EXCLUSIVE MODE', each.relation);
+    END LOOP;
+    CALL pg_temp.compare();
+    -- Triggers and rules would change the rows, or repeat what they did when these were written.
+    CREATE TEMP TABLE switches AS SELECT * FROM (
+        SELECT tgrelid::regclass, format('TRIGGER %I', tgname), tgenabled FROM pg_trigger WHERE NOT tgisinternal
+        UNION ALL SELECT ev_class, format('RULE %I', rulename), ev_enabled FROM pg_rewrite
+    ) s (owner, name, mode)
+    WHERE mode IN ('O', 'A') AND owner IN (SELECT relation FROM staged UNION SELECT relid FROM staged, pg_partition_tree(relation));
+    FOR command IN SELECT format('ALTER TABLE ONLY %s DISABLE %s', owner, name) FROM switches LOOP
+        EXECUTE command;
+    END LOOP;
+    SET CONSTRAINTS ALL IMMEDIATE;
+    CALL pg_temp.insert_together();
+    -- A row may need one of another table, so this repeats until no further row returns.
+    WHILE pg_temp.write_all(by_row => false) OR pg_temp.write_all(by_row => true) LOOP
+    END LOOP;
+    FOR command IN
+        SELECT format('ALTER TABLE ONLY %s ENABLE %s %s', owner, CASE mode WHEN 'A' THEN 'ALWAYS' END, name) FROM switches
+        UNION ALL SELECT format('UPDATE %s SET pgha_state = pgha_state || %L WHERE pgha_state IN (%L, %L)',
+            lost, ': a constraint refuses the old row', 'deleted', 'changed') FROM staged
+        UNION ALL -- after TRUNCATE … RESTART IDENTITY
+        SELECT format('SELECT setval(%s, max(%I)) FROM %s HAVING max(%2$I) > coalesce(pg_sequence_last_value(%1$s), 0)',
+            seqrelid, attname, relation)
+        FROM staged JOIN pg_depend ON refobjid = relation AND classid = 'pg_class'::regclass
+        JOIN pg_sequence ON seqrelid = objid AND seqincrement > 0 AND NOT seqcycle
+        JOIN pg_attribute ON (attrelid, attnum) = (refobjid, refobjsubid) AND atttypid = ANY ('{int2, int4, int8}'::regtype[])
+    LOOP
+        EXECUTE command;
+    END LOOP;
+END $$;
+
+-- The result ------------------------------------------------------------------------------------
+
+CREATE FUNCTION pg_temp.all_keys() RETURNS TABLE (name text, state text, key text) LANGUAGE plpgsql AS $$
+DECLARE
+    each staged;
+BEGIN
+    FOR each IN TABLE staged LOOP
+        RETURN QUERY EXECUTE format('SELECT %L::text, pgha_state, ROW(%s)::text FROM %s l ORDER BY 2, %2$s',
+            each.relation, each.key, each.lost);
+    END LOOP;
+END $$;
+
+CREATE FUNCTION pg_temp.summary(shown int) RETURNS TABLE (name text, state text, rows int8, keys text) LANGUAGE sql AS $$
+    SELECT name, state, count(*), string_agg(key, ' ' ORDER BY number) FILTER (WHERE number <= shown)
+    FROM (SELECT *, row_number() OVER (PARTITION BY name, state ORDER BY ordinality) AS number
+        FROM pg_temp.all_keys() WITH ORDINALITY) numbered
+    GROUP BY 1, 2
+    UNION ALL SELECT relation::text, 'added by the accident: stays', added, '' FROM staged WHERE added > 0
+    ORDER BY 1, 2
+$$;
