@@ -54,7 +54,7 @@ $$;
 
 -- An object of the copy. `content` fills it, and `fallback` creates a foreign key without a check.
 CREATE FUNCTION pg_temp.described(
-    INOUT class int8, INOUT id int8, INOUT sub int,
+    IN OUT class int8, IN OUT id int8, IN OUT sub int,
     OUT address jsonb, OUT description text, OUT content text, OUT fallback text
 ) LANGUAGE sql AS $$
     SELECT class, id, sub, to_jsonb(pg_identify_object_as_address(class, id, sub)),
