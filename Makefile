@@ -66,7 +66,7 @@ endef
 BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,accidents backup backup_access backup_tls backup_faults \
     clone lost put_back repositories restore restore_subscriber restore_table restore_test)
 MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
-ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py
+ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py tests/e2e/test_applications.py tests/e2e/test_damage.py
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
 SITE_TESTS := tests/e2e/test_sites.py
 

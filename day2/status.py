@@ -6,4 +6,5 @@ pyinfra inventory.py day2/status.py -y
 from operations import preflight, status
 
 if node := preflight.enter_if_fit():
+    status.check_applications(node=node)
     status.print_status(node=node, findings=preflight.survey().findings)

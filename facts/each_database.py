@@ -13,7 +13,11 @@ T = TypeVar("T")
 UNREADABLE = "unreadable"
 # The owner of a database must not replace PostgreSQL's own functions (search_path). Between an
 # upgrade of its package and ALTER EXTENSION, TimescaleDB cannot be loaded and fails every query.
-OPTIONS = f"PGOPTIONS='{OWN_SESSION} -c search_path=pg_catalog -c timescaledb.disable_load=on'"
+# A lock on a catalog must not hang the health checks, which name its holder.
+OPTIONS = (
+    f"PGOPTIONS='{OWN_SESSION} -c search_path=pg_catalog -c timescaledb.disable_load=on"
+    " -c lock_timeout=10s' PGCONNECT_TIMEOUT=30"
+)
 
 
 class EachDatabase(Fact[list[T] | None]):
@@ -26,7 +30,8 @@ class EachDatabase(Fact[list[T] | None]):
         return StringCommand(
             "cd / && sql() { printf '%s\\n' \"$1\" | runuser -u postgres --", QuoteString(psql),
             "-XAtq -v ON_ERROR_STOP=1 -p", QuoteString(str(port)), "2>/dev/null; };"
-            " names=$(sql 'SELECT datname FROM pg_database WHERE datallowconn') &&"
+            " names=$(sql 'SELECT datname FROM pg_database WHERE datallowconn"
+            " AND datconnlimit <> -2') &&"  # an interrupted DROP DATABASE leaves -2
             """ printf '%s\\n' "$names" | while IFS= read -r name; do""",
             f"PGDATABASE=$name {OPTIONS} sql",
             QuoteString(" ".join(self.query.split())),

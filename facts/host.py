@@ -108,26 +108,29 @@ class HostHardware(Fact[Hardware | None]):
 
 
 class FreeSpace(Fact[dict[str, int] | None]):
-    """Return how much of each disk is free, in percent, by mount point.
+    """Return how much of each disk and of its inodes is free, in percent, by mount point.
 
     + paths: directories on these disks; for a data directory, WAL and tablespaces count, too
     """
 
     @override
     def command(self, paths: Sequence[str]) -> StringCommand:
-        df = """'df -Pk "$0" "$0"pg_wal "$0"pg_tblspc/* 2>/dev/null'"""
+        df = """'for of in k i; do df -P$of "$0" "$0"pg_wal "$0"pg_tblspc/*; done 2>/dev/null'"""
         directories = shlex.join(f"{path}/" for path in paths)
         return StringCommand(
-            f'{AS_OWNER}for path in {directories}; do as_owner sh -c {df} "$path"; done; echo end'
+            f"{AS_OWNER}export LC_ALL=C; for path in {directories};"
+            f' do as_owner sh -c {df} "$path"; done; echo end'
         )
 
     @override
     def process(self, output: list[str]) -> dict[str, int]:
-        disks = {}
+        disks, suffix = {}, ""
         for line in output:
-            if "%" in line:  # neither a header nor the end
+            if line.startswith("Filesystem"):
+                suffix = " (inodes)" if "Inodes" in line else ""
+            elif "%" in line:  # some file systems do not count inodes
                 _, _, used, free, _, mount = line.split(None, 5)
-                disks[mount] = 100 * int(free) // max(int(used) + int(free), 1)
+                disks[mount + suffix] = 100 * int(free) // max(int(used) + int(free), 1)
         return disks
 
 

@@ -39,6 +39,9 @@ postgresql_port = 5432                      # PostgreSQL listens here. Clients u
 postgresql_data_dir = "/data/pgdata"        # It must not be a mount point: restores rename it.
 postgresql_min_free_mib = 2048              # Deploys refuse a new host with less free disk space.
 postgresql_max_slot_wal_keep_mib = 4096     # A replication slot retains at most this much WAL.
+# Each member verifies all its pages at these times: an OnCalendar expression, or "" for never.
+postgresql_verify_schedule = "Thu 03:00"
+postgresql_verify_mib_per_second = 50       # It reads all data twice, at most this fast.
 # Your parameters for postgresql.conf are merged with these defaults; None removes one. Unless you
 # set them, shared_buffers, work_mem and some others follow the smallest database host.
 postgresql_parameters = {

@@ -9,12 +9,15 @@ from pyinfra import host, inventory, state
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
 from operations import operation, record, run
+from operations.findings import read_report, words
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
 from operations.util import connection
 from operations.util.reading import read
+from operations.util.run_state import per_run
 from operations.util.screen import operation_name
+from pgha.agents.findings.model import Report
 from pgha.cluster import Cluster, Node
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
@@ -23,15 +26,26 @@ from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
 from pgha.sites import site_report
 from pgha.tasks import State
-from pgha.text import count, table
+from pgha.text import count, table, wrapped
 from pgha.wal import format_size
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10
+WIDTH = 96
+
+_reports = per_run(dict[str, Report])
 
 
 def deploy(node: Node, after_deploy: bool = False) -> None:
     print_status(node=node, after_deploy=after_deploy)
+
+
+@operation("Look for what stops applications")
+def check_applications(node: Node) -> None:
+    """Read a member's findings for the status, except those that take longer with more tables."""
+    if state.is_executing and node.is_postgres and (report := read_report(node, "server")):
+        _reports()[node.name] = report
+    host.noop("this changes nothing")
 
 
 @operation("Print the cluster status")
@@ -69,6 +83,11 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
         if finding.state is State.NO_PRIMARY and (reason := early_failover.obstacle(node)):
             problem, hint = reason, early_failover.BLOCKED_HINT
         lines += ["", f"Warning: {problem}", f"    HINT: {hint}"]
+    _, problems, advice = words.summary(_reports(), lambda each: each.level == "failed")
+    for problem in problems.splitlines():
+        lines += ["", "\n    ".join(wrapped(f"Warning: {problem}", WIDTH))]
+    if advice:
+        lines += [f"    {line}" for line in wrapped(f"HINT: {advice}", WIDTH)]
     return lines
 
 

@@ -2,7 +2,10 @@
 
 import shutil
 from collections.abc import Iterable, Sequence
-from textwrap import fill
+from textwrap import fill, wrap
+
+# Begins a line that people copy, such as a statement.
+VERBATIM = "  "
 
 
 def listed(names: Sequence[str]) -> str:
@@ -50,6 +53,14 @@ def table(rows: Sequence[Sequence[str]]) -> list[str]:
 def fields(rows: Iterable[tuple[str, str]]) -> list[str]:
     """Return the lines of a summary: names and values."""
     return [f"  {name:<13}{value}" for name, value in rows]
+
+
+def wrapped(text: str, width: int) -> list[str]:
+    """Wrap each line of a text, unless it is VERBATIM."""
+    lines = []
+    for line in text.splitlines():
+        lines += [line] if line.startswith(VERBATIM) else wrap(line, width, break_on_hyphens=False)
+    return lines
 
 
 def bullets(heading: str, items: Iterable[str]) -> list[str]:

@@ -12,6 +12,7 @@ from pyinfra import host, state
 
 from operations import operation, run
 from operations.checks import (
+    applications,
     archive,
     backups,
     etcd,
@@ -19,6 +20,7 @@ from operations.checks import (
     gate,
     hosts,
     patroni,
+    pools,
     postgresql,
     routing,
     site,
@@ -53,6 +55,11 @@ CHECKS = (
     Check("slots", "postgres", "all", slots.collect, slots.evaluate, is_optional=True),
     Check("extensions", "postgres", "all", postgresql.collect_extensions, postgresql.extensions),
     Check("collations", "postgres", "all", postgresql.collect_collations, postgresql.collations),
+    *applications.CHECKS,
+    Check(
+        "pools", "haproxy", "all", pools.collect, pools.evaluate,
+        is_optional=True, is_advisory=True,
+    ),
     Check("writes", "haproxy", "each", routing.collect_writes, routing.writes),
     Check(
         "pooled_writes", "haproxy", "each", routing.collect_pooled_writes, routing.writes,
@@ -98,12 +105,15 @@ def deploy(node: Node, secrets: Secrets) -> None:
 @operation("Run the health checks")
 def run_checks(node: Node, secrets: Secrets, checks: Sequence[Check], findings: Findings) -> None:
     """Add what the health checks need from this host to `findings`, one check after the other."""
+    collected: dict[object, Any] = {}  # some checks evaluate the same facts
     for check in checks if state.is_executing else ():
         members, found = node.cluster.group(check.group), findings[check.name]
         if check.scope == "first" and (found or not run.first_of(members)):
             continue
         if node.host in members and node.name in run.active_hosts():
-            result = _collect(check, node, secrets)
+            if check.collect not in collected:
+                collected[check.collect] = _collect(check, node, secrets)
+            result = collected[check.collect]
             # A host that was lost meanwhile has collected only defaults.
             if result is not NOTHING and node.name in run.active_hosts():
                 found[node.name] = result

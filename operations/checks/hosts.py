@@ -10,8 +10,8 @@ from facts.selinux import SelinuxDenials
 from facts.services import OutdatedServices
 from operations import packages
 from operations.checks.result import NOTHING, CheckResult
+from operations.monitoring.own_metrics import written_directories
 from operations.packages import CLUSTER_SOFTWARE
-from operations.pgbackrest.repositories import local_directories
 from operations.util import selinux
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
@@ -19,23 +19,21 @@ from pgha.procedures.upgrade.minor import Update, own_packages
 from pgha.secrets import Secrets
 from pgha.systems.versions import Feature, Program
 from pgha.tasks import command
+from pgha.text import count
 from pgha.tls import CA_FILE
 
 WARNING, FAILURE = 15, 5  # percent; the alert DiskAlmostFull uses the same limit for a failure
 
 
 def collect_disk_space(node: Node, _: Secrets) -> object:
-    """Return how much of this host's disks is free, by mount point; NOTHING without data."""
-    paths = [node.cluster.postgresql.data_dir] if node.is_postgres else []
-    if node.is_repository:
-        paths += [*local_directories(node.cluster), node.cluster.pgbackrest.restore_test_path]
-    return read(FreeSpace, paths=paths) if paths else NOTHING
+    """Return how much of this host's disks is free, by mount point."""
+    return read(FreeSpace, paths=written_directories(node))
 
 
 def disk_space(_: Cluster, disks: Mapping[str, Mapping[str, int] | None]) -> CheckResult | None:
-    """The disks of data, WAL and backups have room.
+    """The disks of data, WAL, etcd, backups and logs have room.
 
-    It warns below 15 % of free space, and fails below 5 %.
+    It warns below 15 % of free space or inodes, and fails below 5 %.
     Do: See "A disk fills up" in docs/troubleshooting.md.
 
     + disks: by host and mount point, how much is free in percent; None if it could not be read
@@ -85,7 +83,7 @@ def restarts(_: Cluster, services: Mapping[str, Mapping[str, str]]) -> CheckResu
             f"Run {command('upgrade', reboot='yes' if needs_reboot else None)}: one host at a time."
         )
         return CheckResult("warning", "; ".join(outdated), hint)
-    return CheckResult("ok", f"no service on {len(services)} hosts uses replaced files")
+    return CheckResult("ok", f"no service on {count(len(services), 'host')} uses replaced files")
 
 
 def collect_denials(node: Node, _: Secrets) -> object:
@@ -110,7 +108,7 @@ def denials(_: Cluster, found: Mapping[str, Sequence[str] | None]) -> CheckResul
         lines = [f"{name}: {', '.join(lines)}" for name, lines in logged.items() if lines]
         hint = "Run `ausearch -m AVC` there to see whether it concerns the cluster."
         return CheckResult("warning", "; ".join(lines), hint)
-    return CheckResult("ok", f"no denials on {len(logged)} hosts")
+    return CheckResult("ok", f"no denials on {count(len(logged), 'host')}")
 
 
 class Versions(NamedTuple):

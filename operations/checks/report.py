@@ -1,9 +1,10 @@
 """The results of all health checks on stdout: a table for people or JSON for programs."""
 
 import json
+import re
 import shutil
-import textwrap
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import click
@@ -15,12 +16,22 @@ from operations import operation, run
 from operations.checks.result import Check, CheckResult, Findings, result
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
+from pgha.text import wrapped
 
 COLORS = {"ok": "green", "failed": "red", "warning": "yellow", "skipped": "blue"}
 MARGIN, NAME, STATUS = "  ", 17, 9
 MAX_WIDTH = 100
 # Older errors may have another cause than a failed check.
 LOGGED_SECONDS = 300
+# The checks that log in as the application, and the errors there that another check explains.
+CLIENTS = ("writes", "pooled_writes", "reads", "virtual_ip")
+CAUSES = {
+    "connections": "connection slots|too many|timeout expired|no error message",
+    "logins": "authentication failed|no such user|not permitted|permission denied|too many"
+    "|not currently accepting|does not exist",
+    "pools": "timeout|no error message|is disabled|no more connections",
+    "locks": "timeout|no error message",
+}
 
 Results = Sequence[tuple[str, CheckResult]]
 """The name of each check, and its result. Some checks have a result for every host."""
@@ -35,6 +46,9 @@ def print_report(node: Node, checks: Sequence[Check], findings: Findings) -> Non
         for check in checks:
             outcomes = evaluate(cluster, check, findings[check.name])
             results += [(check.name, explain(cluster, check, outcome)) for outcome in outcomes]
+        results = with_causes(results)
+        if run.task().name != "check":
+            results = as_advice(results, checks)
         is_json = cluster.verify.format == "json"
         lines = [document(cluster.general.name, results)] if is_json else table(results)
         run.report("\n".join(lines))
@@ -112,6 +126,28 @@ def explain(cluster: Cluster, check: Check, outcome: CheckResult) -> CheckResult
     )
 
 
+def with_causes(results: Results) -> list[tuple[str, CheckResult]]:
+    """Refer to the check that explains a refused session, instead of to the logs of HAProxy."""
+    failed = {name: outcome for name, outcome in results if outcome.status == "failed"}
+
+    def with_cause(outcome: CheckResult) -> CheckResult:
+        for cause, errors in CAUSES.items():
+            if cause in failed and re.search(errors, outcome.evidence):
+                return replace(outcome, hint=f'Fix the check "{cause}" first.')
+        return outcome
+
+    return [(name, with_cause(each) if name in CLIENTS else each) for name, each in results]
+
+
+def as_advice(results: Results, checks: Sequence[Check]) -> list[tuple[str, CheckResult]]:
+    """Turn the failures of advisory checks into warnings."""
+    lowered = {(check.name, "failed") for check in checks if check.is_advisory}
+    return [
+        (name, replace(each, status="warning") if (name, each.status) in lowered else each)
+        for name, each in results
+    ]
+
+
 def not_checked(check: Check, is_included: bool) -> CheckResult:
     """Return the result of a check that no host could answer.
 
@@ -119,7 +155,7 @@ def not_checked(check: Check, is_included: bool) -> CheckResult:
     """
     hosts_ = f"host of the group {check.group}" if check.group else "host"
     if is_included:
-        hint = 'Fix the check "hosts" first.'
+        hint = 'Fix the other failed checks first, beginning with "hosts".'
         return CheckResult("failed", f"no {hosts_} could be checked", hint)
     return CheckResult("skipped", f"no {hosts_} is in this run")
 
@@ -135,7 +171,7 @@ def table(results: Results, width: int = 0) -> list[str]:
         first, *more = [
             part
             for text in (outcome.evidence, f"HINT: {outcome.hint}" if outcome.hint else "")
-            for part in textwrap.wrap(text, max(width - len(indent), 30), break_on_hyphens=False)
+            for part in wrapped(text, max(width - len(indent), 30))
         ]
         lines.append(f"{MARGIN}{name:<{NAME}}{colored}{first}")
         lines += [indent + line for line in more]

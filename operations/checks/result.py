@@ -15,7 +15,7 @@ Status = Literal["ok", "warning", "failed", "skipped"]
 class CheckResult:
     """The result of a health check.
 
-    + evidence: what was found, in one line
+    + evidence: what was found
     + hint: what to do when something is wrong
     """
 
@@ -45,6 +45,7 @@ class Check:
       found by host name. It returns None when no host could answer. The first two paragraphs of
       its docstring are the check's entry in docs/checks.md
     + is_optional: leave the check out of the report when no host found anything
+    + is_advisory: it is about applications, so it only warns at the end of an upgrade or restore
     + unit: the systemd unit whose last error explains a failure
     + patience: for the scope "first", how many seconds a failure may last before it counts
     """
@@ -55,6 +56,7 @@ class Check:
     collect: Callable[[Node, Secrets], Any]
     evaluate: Callable[..., CheckResult | None]
     is_optional: bool = False
+    is_advisory: bool = False
     unit: str = ""
     patience: Callable[[Cluster], float] = lambda _: 0
 

@@ -5,7 +5,7 @@ Without a host in the group monitoring and without monitoring_networks, nothing 
 
 from pyinfra import host
 
-from operations.monitoring import exporters, server
+from operations.monitoring import exporters, own_metrics, server
 from operations.patroni import early_failover, site
 from pgha import metrics
 from pgha.cluster import Node
@@ -18,6 +18,8 @@ def deploy(node: Node) -> None:
     sites = filter(None, (node.cluster, node.cluster.other))
     if node.is_postgres and any(each.monitors for each in sites):
         exporters.create_role(node=node)
+    own_metrics.export_disks(node=node)
+    own_metrics.export_findings(node=node)
     if not node.cluster.monitors:
         return
     if node.is_postgres and node.cluster.other:

@@ -3,7 +3,7 @@
 Nothing here restarts a running member with systemctl: that could cause a failover.
 """
 
-from operations import pgbouncer, postgresql, record, run
+from operations import findings, pgbouncer, postgresql, record, run
 from operations.patroni import (
     dynamic_config,
     early_failover,
@@ -45,4 +45,5 @@ def deploy(node: Node, secrets: Secrets) -> None:
         dynamic_config.restart_pending(node=node)
     databases.apply(node=node, secrets=secrets)
     record.save_objects(node=node)
+    findings.install(node=node)
     failover_slots.wait_copied(node=node)

@@ -11,6 +11,7 @@ from pydantic import Field, model_validator
 from pgha.errors import ClusterError
 from pgha.settings.access import AccessRules, LdapOptions
 from pgha.settings.databases import Databases, Roles
+from pgha.settings.schedules import OptionalCalendar
 from pgha.settings.types import (
     AbsolutePath,
     Component,
@@ -149,6 +150,10 @@ class Postgresql(Component, prefix="postgresql_", group="postgres", effect=Effec
         ge=64,
         le=2147483647,  # PostgreSQL's own limit
         description="a number of MiB, 64 or more",
+    )
+    verify_schedule: Annotated[OptionalCalendar, Effect.LATER]
+    verify_mib_per_second: Annotated[int, Effect.LATER] = Field(
+        ge=1, le=1024, description="a number of MiB from 1 to 1024"
     )
     parameters: Annotated[dict[str, str | int | float | bool], Effect.PARAMETERS] = Field(
         description="names and values as in postgresql.conf: text, numbers, True or False"

@@ -6,7 +6,6 @@ alerts have no test here, because containers share the clock and the memory of t
 ClockWrong and OutOfMemory.
 """
 
-import re
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -16,13 +15,11 @@ from typing import Any
 
 import psycopg
 import pytest
-import yaml
 
 from chaos.catalogue import FAULTS
-from operations.monitoring.server import RULES
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.prometheus import HOST, firing, query
+from tests.e2e.support.prometheus import HOST, firing, query, sensitive_rules, wait_for
 from tests.e2e.support.settings import PATRONICTL
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
@@ -48,45 +45,6 @@ def fault(host: str, inject: str, undo: str) -> Iterator[None]:
         yield
     finally:
         bed.on(host, undo)
-
-
-@contextmanager
-def sensitive_rules(**changes: tuple[str, str]) -> Iterator[None]:
-    """Remove `for` from all rules, and look at minutes instead of hours.
-
-    + changes: by alert, a part of its expression and what replaces it
-    """
-    original = bed.on(HOST, f"cat {RULES}")
-    document = yaml.safe_load(original)
-    for rule in (rule for group in document["groups"] for rule in group["rules"]):
-        rule["for"] = "0s"
-        old, new = changes.pop(rule["alert"], ("", ""))
-        assert old in rule["expr"], rule
-        expression = rule["expr"].replace(old, new) if old else rule["expr"]
-        rule["expr"] = re.sub(r"\[\d+h\]", "[3m]", expression)
-    assert not changes
-    # A reload would keep alerts that already fire, whatever their new `for`.
-    load = f"cat >{RULES} && systemctl restart prometheus"
-    loaded = time.time()
-    bed.on(HOST, load, stdin=yaml.safe_dump(document, width=1000))
-    # Prometheus would keep the last metrics of a host that it has not read since its start for five
-    # minutes after they end.
-    bed.wait_until("new metrics", lambda: query(f"min(timestamp(up)) > {loaded}"), deadlines.ALERT)
-    try:
-        yield
-    finally:
-        bed.on(HOST, load, stdin=f"{original}\n")
-
-
-def wait_for(*alerts: str) -> None:
-    """Wait until all alerts have arrived; each is a name, or a name and a host."""
-    missing = set(alerts)
-
-    def have_arrived() -> bool:
-        missing.difference_update(firing())
-        return not missing
-
-    bed.wait_until(f"the alerts {', '.join(alerts)}", have_arrived, deadlines.ALERT)
 
 
 def replicas() -> list[str]:

@@ -58,6 +58,7 @@ WITHOUT_CASES = {
     "secrets.create_file",
     "secrets.create_file_of_second_site",
     "secrets.write_client_certificate",
+    "status.check_applications",
     "status.print_note",
     "util.wait.wait_for_all",
 }

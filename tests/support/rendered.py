@@ -5,10 +5,19 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any
 
-from operations import firewall, haproxy, keepalived, packages, pgbouncer, ssh_trust, system
+from operations import (
+    findings,
+    firewall,
+    haproxy,
+    keepalived,
+    packages,
+    pgbouncer,
+    ssh_trust,
+    system,
+)
 from operations.etcd import auth as etcd_auth
 from operations.etcd import members as etcd
-from operations.monitoring import exporters, server
+from operations.monitoring import exporters, own_metrics, server
 from operations.packages import updates
 from operations.patroni import early_failover, failover_slots, site
 from operations.patroni import members as patroni
@@ -57,6 +66,7 @@ OPERATIONS: dict[str, list[Any]] = {
         pgbackrest.configure_database_host,
         patroni.configure,
         early_failover.start,
+        findings.install,
         clones.configure_source,
     ],
     "haproxy": [system.configure, pgbouncer.create_user, haproxy.configure, pgbouncer.configure],
@@ -131,6 +141,8 @@ def _monitoring(platform: str) -> dict[tuple[str, str], str]:
         arguments = {"exporter": exporter}
         outcome = harness.run(exporters.configure, {**case, "host": host, "arguments": arguments})
         contents |= {(host, path): text for path, text in outcome.files.items()}
+    for export in (own_metrics.export_disks, own_metrics.export_findings):
+        contents |= {("node1", p): text for p, text in harness.run(export, case).files.items()}
     for operation in (
         server.configure_prometheus,
         server.configure_alertmanager,

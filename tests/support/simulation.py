@@ -119,6 +119,9 @@ class Simulation:
         upgrade = self.MajorProgress(host)
         return Work(self.plans.get(host, {}), upgrade, is_adopting, self.leaving, self.cas)
 
+    def MemberFindings(self, _: str, **__: Any) -> None:
+        return None
+
     def OpenImports(self, _: str, **__: Any) -> list[str]:
         return self.imports
 
@@ -344,7 +347,7 @@ def install(description: str) -> None:
     FakeConnector.run_shell_command, FakeConnector.connect = run_command, connect  # type: ignore[method-assign,assignment]
     time.sleep, time.monotonic = sleep, lambda: now() + skipped[0]  # type: ignore[assignment]
     other_site.linked = _with_other_site  # type: ignore[assignment]
-    checks.CHECKS = ()  # type: ignore[assignment]
+    checks.CHECKS = ()
     _replace_sessions(simulation)
 
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from fnmatch import fnmatch
 
 from facts.footprint import MatchingPaths
-from operations import haproxy, keepalived, pgbouncer, system
+from operations import findings, haproxy, keepalived, pgbouncer, system
 from operations.etcd import members as etcd
 from operations.monitoring import server as prometheus
 from operations.packages import apt
@@ -14,6 +14,7 @@ from operations.pgbackrest import clones, hosts, repositories
 from operations.pgbackrest.repositories import UNITS
 from operations.util.errors import readable
 from operations.util.reading import read
+from pgha.agents.findings import model
 from pgha.cluster import ETCDCTL, Node
 from pgha.procedures import adopt
 from pgha.procedures.upgrade import major
@@ -47,7 +48,8 @@ def of(node: Node) -> dict[str, Traces]:
     return {
         "monitoring": Traces(
             (*(f"{UNITS}/{name}.service.d/pgha.conf" for name in monitoring), prometheus.CONFIG,
-             f"{UNITS}/pgbouncer.service.d/*exporter.conf"),
+             f"{UNITS}/pgbouncer.service.d/*exporter.conf", f"{UNITS}/pgha-findings.service",
+             f"{UNITS}/pgha-disks.service"),
             (prometheus.RULES, prometheus.PAGES, "/var/lib/prometheus/pgha", f"{grafana}/pgha",
              f"{grafana}/provisioning/*/pgha.yml",
              f"{node.cluster.pgbackrest.metrics_path}/pgha_*.prom"),
@@ -68,11 +70,13 @@ def of(node: Node) -> dict[str, Traces]:
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
              failover_slots.UNIT_FILE, early_failover.UNIT_FILE, hosts.SERVER_UNIT,
-             f"{UNITS}/{major.UNIT}", site.UNIT_FILE),
+             f"{UNITS}/{major.UNIT}", site.UNIT_FILE, findings.TIMER_FILE, findings.SERVICE_FILE,
+             model.PROGRAM),
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE,
-             early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site"),
+             early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site",
+             model.LIBRARY, model.STATE, f"/var/lib/systemd/timers/stamp-{findings.TIMER}"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)

@@ -1,0 +1,54 @@
+"""Whether the clients of PgBouncer get a connection to PostgreSQL."""
+
+import shlex
+from collections.abc import Mapping, Sequence
+
+from facts.findings import Pools
+from operations.checks.result import CheckResult
+from operations.pgbouncer import SOCKET_DIR
+from operations.util.reading import read
+from pgha.cluster import Cluster, Node
+from pgha.secrets import Secrets
+from pgha.sql import name_of
+from pgha.text import VERBATIM, count, some
+
+WAIT_SECONDS = 5
+Rows = Sequence[Mapping[str, str]]
+
+
+def collect(node: Node, _: Secrets) -> Rows:
+    port = node.cluster.pgbouncer.port
+    return read(Pools, psql=node.platform.psql, socket_dir=SOCKET_DIR, port=port)
+
+
+def evaluate(cluster: Cluster, hosts: Mapping[str, Rows]) -> CheckResult | None:
+    """No pool of PgBouncer is paused, and no client has waited 5 seconds for a connection.
+
+    It warns above 85 % of the clients that PgBouncer accepts, and appears only with a finding.
+    Do: See "The pooled port does not answer" in docs/connecting.md.
+    """
+    console = f"sudo -u pgbouncer psql -h {SOCKET_DIR} -p {cluster.pgbouncer.port}"
+    failures, warnings = dict[str, str](), dict[str, str]()
+    for name, rows in hosts.items():
+        for row in rows:
+            database = some([row.get("name") or row["database"]])
+            for state, verb in (("paused", "RESUME"), ("disabled", "ENABLE")):
+                if row.get(state) == "1":
+                    statement = shlex.quote(f"{verb} {name_of(database)}")
+                    hint = f"On {name}:\n{VERBATIM}{console} -c {statement}"
+                    failures[f"{name}: the pool of {database} is {state}"] = hint
+            if int(row.get("maxwait", 0)) >= WAIT_SECONDS:
+                problem = (
+                    f"{name}: {count(int(row['cl_waiting']), 'client')} of role"
+                    f" {some([row['user']])} waited up to {row['maxwait']} s for the pool of"
+                    f" {database}, with {count(int(row['sv_active']), 'connection')} in use"
+                )
+                failures[problem] = "End long transactions, or raise pgbouncer_pool_size."
+        clients = sum(int(row.get(key, 0)) for row in rows for key in ("cl_active", "cl_waiting"))
+        if clients > 0.85 * (limit := cluster.haproxy.max_connections):
+            hint = "Find them with SHOW CLIENTS, or raise haproxy_max_connections."
+            warnings[f"{name}: PgBouncer has {clients} of {limit} clients"] = hint
+    if not (found := failures | warnings):
+        return None
+    hints = "\n".join(dict.fromkeys(found.values()))
+    return CheckResult("failed" if failures else "warning", "\n".join(found), hints)

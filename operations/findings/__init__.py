@@ -1,0 +1,125 @@
+"""The program on each member that finds what stops applications, and verifies its pages."""
+
+import json
+from collections import Counter
+from typing import Any
+
+from pyinfra import host
+from pyinfra.api import StringCommand
+
+from facts.findings import ClientAddresses, MemberFindings, Scope
+from operations import Commands, operation, run
+from operations.util import files
+from operations.util.files import File
+from operations.util.reading import read, read_if_up
+from pgha.agents import findings as agent
+from pgha.agents.findings.model import (
+    LIBRARY,
+    PROGRAM,
+    SETTINGS,
+    VERIFICATION,
+    Finding,
+    Report,
+    Settings,
+)
+from pgha.cluster import SOCKET_DIR, Cluster, Node
+from pgha.settings.databases import present
+from pgha.systems.platforms import PATRONI_PYTHON
+from pgha.text import some
+
+OF_SERVER = ("connections", "locks", "transactions", "logins", "configuration", "replication")
+OF_DATABASE = ("sequences", "tables")
+TIMER = f"{VERIFICATION}.timer"
+TIMER_FILE = f"/etc/systemd/system/{TIMER}"
+SERVICE_FILE = f"/etc/systemd/system/{VERIFICATION}.service"
+
+
+@operation("Install the checks of sessions, tables and pages")
+def install(node: Node) -> Commands:
+    """Write the program, and schedule the verification of pages."""
+    schedule = node.cluster.postgresql.verify_schedule
+    service = files.render("findings/pgha-verify-pages.service.j2", program=PROGRAM)
+    desired = [*program_files(node.cluster), File(SERVICE_FILE, service)]
+    then = "systemctl daemon-reload"
+    if schedule:
+        timer = files.render("findings/pgha-verify-pages.timer.j2", schedule=schedule)
+        desired.append(File(TIMER_FILE, timer, check=files.CALENDAR_CHECK))
+        then += f" && systemctl enable {TIMER} && systemctl restart {TIMER}"
+    current = files.read(desired, [TIMER], also=[TIMER_FILE])
+    changed = files.differing(desired, current)
+    is_dropped = not schedule and TIMER_FILE in current["paths"]
+    if is_dropped:
+        yield StringCommand(f"systemctl disable --now {TIMER} && rm -f {TIMER_FILE}")
+    if changed or (schedule and not files.is_running(current, TIMER)):
+        yield from files.write_and_run(changed, then)
+    elif not is_dropped:
+        host.noop("already installed")
+
+
+def program_files(cluster: Cluster) -> list[File]:
+    script = files.render("findings/pgha-findings.j2", library=LIBRARY, python=PATRONI_PYTHON)
+    postgresql = cluster.postgresql
+    settings = Settings(
+        postgresql.data_dir,
+        SOCKET_DIR,
+        postgresql.port,
+        postgresql.verify_schedule,
+        postgresql.verify_mib_per_second,
+        _declared(cluster),
+        server={name: files.render(f"findings/{name}.sql.j2") for name in OF_SERVER},
+        database={name: files.render(f"findings/{name}.sql.j2") for name in OF_DATABASE},
+    )
+    return [
+        *files.of_package(agent, LIBRARY),
+        File(SETTINGS, json.dumps(settings._asdict(), indent=2) + "\n"),
+        File(PROGRAM, script, mode="755"),
+    ]
+
+
+def _declared(cluster: Cluster) -> dict[str, Any]:
+    """Return the logins that have to work, and the parameters that are intended."""
+    roles, databases = present(cluster.postgresql.roles), cluster.databases
+    logins = {name for name, role in roles.items() if role.login and role.connection_limit != 0}
+    parameters = {
+        "the server": cluster.postgresql.parameters,
+        **{f"role {name}": role.parameters for name, role in roles.items()},
+        **{f"database {name}": database.parameters for name, database in databases.items()},
+    }
+    return {
+        "roles": sorted({*logins, "replicator", "rewind_user", "pgbouncer"}),
+        "databases": {
+            name: sorted(database.roles & logins)
+            for name, database in databases.items()
+            if database.connection_limit != 0
+        },
+        "parameters": sorted(
+            f"{name} of {scope}" for scope, names in parameters.items() for name in names
+        ),
+    }
+
+
+def read_report(node: Node, scope: Scope) -> Report | None:
+    """Return what this member finds, or None if it lacks the program."""
+    report = read(MemberFindings, fresh=True, scope=scope)
+    if report is None:
+        return None
+    found = [_with_clients(node.cluster, each, report.is_primary) for each in report.findings]
+    return report._replace(findings=found)
+
+
+def _with_clients(cluster: Cluster, finding: Finding, is_primary: bool) -> Finding:
+    """Add the addresses of the applications, since PostgreSQL only sees those of HAProxy."""
+    if finding.kind not in ("connections", "connection_limit"):
+        return finding
+    port = cluster.haproxy.rw_port if is_primary else cluster.haproxy.ro_port
+    clients = Counter[str]()
+    for proxy in cluster.haproxy_hosts:
+        if proxy.name in run.active_hosts() and proxy.address in finding.problem:
+            clients.update(read_if_up(ClientAddresses, proxy.name, ports=[port]))
+    if not clients:
+        return finding
+    names = [
+        f"{'PgBouncer' if address == '127.0.0.1' else address} ({number})"
+        for address, number in clients.most_common()
+    ]
+    return finding._replace(problem=f"{finding.problem}. HAProxy's clients: {some(names, 3)}")

@@ -1,0 +1,51 @@
+"""The findings of all members in a few lines, with what to do."""
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from typing import NamedTuple
+
+from pgha.agents.findings.model import LEVELS, Finding, Report
+from pgha.text import VERBATIM
+
+SHOWN_PER_KIND = 3
+
+
+class Summary(NamedTuple):
+    """The worst level of some findings, and a line for each problem and piece of advice."""
+
+    level: str
+    problems: str
+    hint: str
+
+
+def summary(reports: Mapping[str, Report], selects: Callable[[Finding], bool]) -> Summary:
+    """Describe some of the members' findings, the worst first."""
+    members = defaultdict[Finding, list[str]](list)
+    for name, report in reports.items():
+        for finding in dict.fromkeys(filter(selects, report.findings)):
+            members[finding].append(name)
+    ordered = sorted(members, key=lambda finding: LEVELS.index(finding.level))
+    kinds = defaultdict[tuple[str, str], list[Finding]](list)
+    for finding in ordered:
+        kinds[finding.kind, finding.advice].append(finding)
+    problems, statements = [], defaultdict[str, list[str]](list)
+    for findings in kinds.values():
+        for each in findings[:SHOWN_PER_KIND]:
+            names = ", ".join(members[each])
+            problems.append(f"{names}{each.database and f', {each.database}'}: {each.problem}")
+            is_primary = all(reports[name].is_primary for name in members[each])
+            psql = f"`{f'pgha psql {each.database}'.strip()}`" if is_primary else f"psql on {names}"
+            advice = f"{each.advice}, with {psql}:" if each.statement else each.advice
+            statements[advice].append(each.statement)
+        if more := len(findings[SHOWN_PER_KIND:]):
+            problems.append(f"and {more:,} more of this kind")
+    hints = []
+    for advice, texts in statements.items():
+        lines = [VERBATIM + line for text in dict.fromkeys(texts) for line in text.splitlines()]
+        hints += [advice, *lines] if advice else []
+    return Summary(ordered[0].level if ordered else "ok", _text(problems), _text(hints))
+
+
+def _text(lines: list[str]) -> str:
+    """Join lines. Names and queries in them must not control the terminal."""
+    return "\n".join("".join(c if c.isprintable() else ascii(c)[1:-1] for c in s) for s in lines)

@@ -1,0 +1,35 @@
+"""Usage: pgha-findings ACTION
+
+server   print the findings that need no session in each database, as JSON
+all      print all findings
+export   keep writing them for Prometheus
+verify   verify all pages
+"""
+
+import json
+import sys
+from pathlib import Path
+
+from . import metrics, survey, verification
+from .model import SETTINGS, Settings
+
+
+def main() -> None:
+    settings = Settings(**json.loads(Path(SETTINGS).read_text()))
+    match sys.argv[1:]:
+        case ["server" | "all" as scope]:
+            print(json.dumps(survey.report(settings, scope == "all")))
+        case ["export"]:
+            metrics.export(settings)
+        case ["verify"]:
+            result = verification.verify(settings)
+            if result.error:
+                sys.exit(f"could not verify the pages: {result.error}")
+            lines = [f"damaged: block {block} of {path}" for path, block, _ in result.damaged]
+            print("\n".join(lines) or "no page is damaged")
+        case _:
+            sys.exit(__doc__)
+
+
+if __name__ == "__main__":
+    main()

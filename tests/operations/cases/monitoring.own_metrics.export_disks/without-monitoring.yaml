@@ -1,0 +1,3 @@
+facts:
+  FilesAndUnits: {paths: none}
+noop: nothing reads them
