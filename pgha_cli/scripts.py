@@ -21,6 +21,7 @@ from pyinfra_cli.exceptions import UnexpectedMixin
 from operations.util import connection, manual
 from operations.util.failures import failures
 from operations.util.screen import Screen
+from pgha.text import count
 from pgha_cli import PROJECT
 
 KEPT_LOGS = 50
@@ -88,7 +89,8 @@ def _problems(error: click.ClickException | None) -> list[str]:
     if isinstance(error, UnexpectedMixin):
         return [f"Error: {type(error.exception).__name__}: {error.exception}"]
     found = failures() or ([error.message] if error else [])
-    found = found or [f"{name}: {reason}" for name, reason in connection.down().items()]
+    if not found and (down := connection.down()):  # the run has named them
+        found = [f"{count(len(down), 'host')} did not answer"]
     return [f"Error: {text}" for text in found or ["a host was lost"]]
 
 

@@ -42,7 +42,7 @@ def evaluate(cluster: Cluster, members: Mapping[str, Gate]) -> CheckResult:
             " an application_name that no member has.",
         )
     return result(
-        f"{', '.join(members)} refuse a promotion that would lose a commit",
+        f"the gate on {', '.join(members)} refuses a promotion that would lose a commit",
         problems,
         f"Look at `journalctl -u {UNIT}` there. A deploy starts the service.",
     )

@@ -40,7 +40,7 @@ def parameters(cluster: Cluster, members: Mapping[str, Values]) -> CheckResult |
             scope = [f"role {role}"] * bool(role) + [f"database {database}"] * bool(database)
             problems.append(f"{name} = {value} for {' in '.join(scope) or 'all roles'}")
     return result(
-        f"{', '.join(members)} keep what cluster_durability = {durability} promises",
+        f"the values on {', '.join(members)} are safe for cluster_durability = {durability}",
         problems,
         "Commits could be lost. Remove the value with ALTER SYSTEM, ALTER ROLE or ALTER DATABASE …"
         " RESET, or deploy if it is in the dynamic configuration.",
@@ -85,8 +85,16 @@ def collations(_: Cluster, members: Mapping[str, tuple[str, Sequence[str]]]) -> 
     relations = sorted({name for _, names in members.values() for name in names})
     if not relations:
         return CheckResult("ok", "no index depends on the operating system's release")
-    evidence = f"the C library or ICU sorts {some(relations, 3)}"
-    mixed = [f"members run {' and '.join(releases)}, and {evidence}"] if releases[1:] else []
+    indexes = some(relations, 3)
+    evidence = (
+        f"all members run {releases[0]}, so they sort text alike. Another release of the operating"
+        f" system could change the order of {indexes}"
+    )
+    problem = (
+        f"members run {' and '.join(releases)}, which may sort text differently: queries can miss"
+        f" rows of {indexes}"
+    )
+    mixed = [problem] if releases[1:] else []
     return result(evidence, mixed, 'See "Upgrade the operating system" in docs/upgrades.md.')
 
 

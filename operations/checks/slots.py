@@ -8,6 +8,7 @@ from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.databases import slots
 from pgha.secrets import Secrets
+from pgha.text import some
 
 
 def collect(node: Node, _: Secrets) -> object:
@@ -41,9 +42,9 @@ def evaluate(cluster: Cluster, members: Mapping[str, MemberSlots]) -> CheckResul
                 for replica, copies in replicas.items()
                 if name not in copies or copies[name]["is_lost"] or not copies[name]["is_copy"]
             ]
-    retained = max((slot["retained_mib"] for slot in existing.values()), default=0)
+    retained = [f"{name} retains {s['retained_mib']} MiB of WAL" for name, s in existing.items()]
     return result(
-        f"{', '.join(existing) or 'none'}; they retain at most {retained} MiB of WAL",
+        some(retained) or "there is no logical replication slot",
         problems,
         'Start the subscriber. If it is connected, see "Replicate changes to other systems" in'
         ' docs/databases.md; if a slot is lost, see "A replication slot is lost" in'

@@ -218,7 +218,7 @@ def test_collations_matter_only_while_members_run_different_releases(cluster: Cl
         return postgresql.collations(cluster, {name: (name, indexes) for name in releases.split()})
 
     expect(collations("trixie forky"), "ok", "no index depends")
-    expect(collations("trixie", "names in app"), "ok", "sorts names in app")
+    expect(collations("trixie", "names in app"), "ok", "sort text alike", "order of names in app")
     expect(collations("trixie forky", *"abcde"), "failed", "forky and trixie", "a, b, c and 2 more")
 
 

@@ -114,7 +114,7 @@ def outcome(primary: dict[str, LogicalSlot], copy: LogicalSlot | None = None) ->
 
 
 def test_slots_with_copies_pass() -> None:
-    assert outcome({"cdc": slot()}) == ("ok", "cdc; they retain at most 3 MiB of WAL")
+    assert outcome({"cdc": slot()}) == ("ok", "cdc retains 3 MiB of WAL")
 
 
 @pytest.mark.parametrize(
