@@ -18,6 +18,7 @@ from pgha.systems.versions import Feature
 from pgha.tls import CA_FILE, DIRECTORY, ServiceIdentity
 
 ROLE = "monitoring"
+QUERIES = f"{DIRECTORY}/postgres-queries.yml"
 HEADER = "# Managed by pgha: the next deploy overwrites manual changes."
 CREATE_ROLE = (
     f"DO 'BEGIN CREATE ROLE {ROLE}; EXCEPTION WHEN duplicate_object THEN END';",
@@ -68,6 +69,7 @@ def configure(node: Node, exporter: str) -> Commands:
                 user=user,
                 address=f"{node.host.address}:{metrics.PORTS[exporter]}",
                 web_config=web_config,
+                queries=QUERIES,
                 postgresql_socket=SOCKET_DIR,
                 pgbouncer_socket=pgbouncer.SOCKET_DIR,
                 has_transaction_ids=packages.supports(node, Feature.TRANSACTION_IDS),
@@ -75,6 +77,8 @@ def configure(node: Node, exporter: str) -> Commands:
         ),
     ]
     unit = f"{name}.service"
+    if exporter == "postgres":
+        desired.append(File(QUERIES, files.render("monitoring/queries.yml.j2")))
     if exporter == "pgbouncer":
         # The packaged unit stops with PgBouncer, but does not start with it again.
         desired.append(File(started_with_pgbouncer(name), f"{HEADER}\n[Unit]\nWants={unit}\n"))

@@ -16,4 +16,4 @@ commands:
     || { journalctl -q -o cat -n 5 -u prometheus-postgres-exporter.service >&2; exit 1; }; }
   stdin_has:
   - |
-    --no-collector.database --no-collector.bgwriter
+    --no-collector.database --no-collector.bgwriter --extend.query-path=/etc/pgha/postgres-queries.yml
