@@ -21,6 +21,7 @@ SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'wal_level', current_setting('wal_level'),
     'libraries', current_setting('shared_preload_libraries'),
+    'has_statements', EXISTS (SELECT FROM pg_extension WHERE extname = 'pg_stat_statements'),
     'available', (SELECT json_agg(name) FROM pg_available_extensions),
     'roles', (SELECT json_object_agg(rolname, json_build_object(
         'login', rolcanlogin,

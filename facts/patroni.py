@@ -11,6 +11,7 @@ from facts import DOWN, Fact
 from facts.as_owner import AS_OWNER
 from facts.files import in_past
 from pgha.safety import PatroniMember, lowers
+from pgha.systems.extensions import only_adds_statements
 from pgha.tls import PATRONI_CURL
 
 T = TypeVar("T")
@@ -78,11 +79,24 @@ def _members(answer: dict[str, Any]) -> list[PatroniMember]:
             state=member["state"],
             timeline=_number(member.get("timeline")),
             lag=_number(member.get("lag")),
-            pending_restart=bool(member.get("pending_restart")),
+            pending_restart=bool(member.get("pending_restart")) and not _awaits_statements(member),
             address=member.get("host", ""),
         )
         for member in answer["members"]
     ]
+
+
+def _reasons(member: dict[str, Any]) -> dict[str, dict[str, str]]:
+    """Return the changes that need a restart. pg_stat_statements can wait for the next one."""
+    return {
+        name: values
+        for name, values in (member.get("pending_restart_reason") or {}).items()
+        if not only_adds_statements(name, values["old_value"], values["new_value"])
+    }
+
+
+def _awaits_statements(member: dict[str, Any]) -> bool:
+    return bool(member.get("pending_restart_reason")) and not _reasons(member)
 
 
 def _number(value: Any) -> int | None:
@@ -126,7 +140,7 @@ def _status(name: str, answer: dict[str, Any], written: int) -> PatroniMember:
     role = next(
         (role for role in ("quorum_standby", "sync_standby") if answer.get(role)), "replica"
     )
-    reasons = answer.get("pending_restart_reason") or {}
+    reasons = _reasons(answer)
     lowered = {
         parameter
         for parameter, values in reasons.items()
@@ -140,7 +154,8 @@ def _status(name: str, answer: dict[str, Any], written: int) -> PatroniMember:
         state=state if is_leader else answer.get("replication_state", state),
         timeline=_number(answer.get("timeline")),
         lag=max(0, written - received) if written and received else None,
-        pending_restart=bool(answer.get("pending_restart")),
+        pending_restart=bool(answer.get("pending_restart")) and not _awaits_statements(answer),
+        awaits_statements=_awaits_statements(answer),
         lowers=bool(lowered),
         only_lowers=bool(lowered) and lowered == set(reasons),
         replayed=_lsn(answer, "replayed_location") or None,

@@ -159,6 +159,8 @@ SELECT json_build_object(
     'slots', (SELECT count(*) FROM pg_replication_slots),
     'logical', (SELECT coalesce(json_agg(slot_name ORDER BY slot_name), '[]')
                 FROM pg_replication_slots WHERE slot_type = 'logical'),
+    'libraries', (SELECT setting FROM pg_settings WHERE name = 'shared_preload_libraries'
+                  AND sourcefile !~ '/postgresql([.]auto)?[.]conf$'),
     'prepared', (SELECT count(*) FROM pg_prepared_xacts))
 """
 

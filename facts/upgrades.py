@@ -81,7 +81,8 @@ SELECT format($$
     WHERE rolname NOT IN ('postgres', 'monitoring', 'pgbouncer', 'replicator', 'rewind_user')
     AND query ~* '^(\s|--[^\n]*|/[*].*[*]/|[(])*(select|insert|update|delete|merge|with)\M'
     ORDER BY total_exec_time DESC LIMIT 100$$, extnamespace::regnamespace)
-FROM pg_extension WHERE extname = 'pg_stat_statements' \gexec
+FROM pg_extension WHERE extname = 'pg_stat_statements'
+AND EXISTS (SELECT FROM pg_settings WHERE name = 'pg_stat_statements.max') \gexec
 """
 
 

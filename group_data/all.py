@@ -52,6 +52,10 @@ postgresql_parameters = {
     "hot_standby_feedback": "on",           # VACUUM keeps rows that queries on replicas still need
     "log_checkpoints": "on",
     "log_lock_waits": "on",
+    "log_min_duration_statement": "1s",     # log slow statements,
+    "log_parameter_max_length": 0,          # but not the values of their parameters
+    "track_io_timing": "on",
+    "pg_stat_statements.track_utility": "off",  # it would keep the password of an ALTER ROLE
     # Time, process, role, database, application, and client or HAProxy host. See "Find a log" in
     # docs/monitoring.md.
     "log_line_prefix": "%m [%p] %q%u@%d %a %r ",

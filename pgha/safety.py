@@ -117,6 +117,7 @@ class PatroniMember:
     + replayed: the WAL position that a replica has replayed, in bytes; None if unknown
     + address: that other members connect to; "" if unknown
     + pending_restart: a changed parameter takes effect only after a restart
+    + awaits_statements: a restart would only load pg_stat_statements, so it is not pending
     + reasons: the parameters that need this restart; () if unknown
     + lowers: the restart lowers a parameter that no standby may have lower than the primary, such
       as max_connections
@@ -135,6 +136,7 @@ class PatroniMember:
     address: str = ""
     reasons: tuple[str, ...] = ()
     is_paused: bool = False
+    awaits_statements: bool = False
 
     @property
     def is_leader(self) -> bool:

@@ -26,7 +26,7 @@ from operations.util.wait import Seen, look_at, retry, wait_until
 from pgha.agents.site_guard.protocol import KEY, Site
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.postgres.patroni_config import dynamic_configuration, merge
+from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements
 from pgha.safety import PatroniMember, leader, next_restart, switchover_candidate
 from pgha.systems.logs import Cause
 from pgha.systems.platforms import Platform
@@ -136,7 +136,7 @@ def restart_pending(node: Node) -> Commands:
         if members is None:
             refuse_or_skip("could not read the status of the members from Patroni", LOOK_HINT)
             return
-        members, altered = without_altered(node, members)
+        members, altered = due_restarts(node, members)
         step = next_restart(members, run.active_hosts())
         if step is None:
             break
@@ -169,10 +169,10 @@ def restart_pending(node: Node) -> Commands:
         host.noop("nothing to restart")
 
 
-def without_altered(
+def due_restarts(
     node: Node, members: Sequence[PatroniMember]
 ) -> tuple[list[PatroniMember], list[str]]:
-    """Return the members without the restarts that only ALTER SYSTEM has caused, and their causes.
+    """Return the members with the restarts of a deploy, and what only ALTER SYSTEM has changed.
 
     Patroni passes max_connections and others on the command line. So no restart applies another
     value from ALTER SYSTEM, and each deploy would restart the member again.
@@ -184,6 +184,8 @@ def without_altered(
         if altered and {*member.reasons} <= {*altered}:
             causes.append(f"{', '.join(member.reasons)} on {member.name}")
             member = replace(member, pending_restart=False)
+        if member.awaits_statements and names_statements(node.cluster):
+            member = replace(member, pending_restart=True)
         kept.append(member)
     return kept, causes
 

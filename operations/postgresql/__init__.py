@@ -18,7 +18,7 @@ from pgha.secrets import Secrets
 from pgha.secrets.scram import is_verifier_of, verifier
 from pgha.sql import OWN_SESSION, name_of
 
-# Keep the statements out of PostgreSQL's log, since they contain verifiers.
+# Keep the statements out of PostgreSQL's log and statistics, since they contain verifiers.
 LOG_NOTHING = (
     "SET log_statement = 'none';",
     "SET log_min_duration_statement = -1;",
@@ -26,6 +26,7 @@ LOG_NOTHING = (
     "SET log_transaction_sample_rate = 0;",
     "SET log_duration = off;",
     "SET log_min_error_statement = 'panic';",
+    "SET pg_stat_statements.track = 'none';",
 )
 SYSTEM_ROLES = ["postgres", "replicator", "rewind_user"]
 NO_ANSWER = ("PostgreSQL does not answer", "Look at `journalctl -u patroni` there.")

@@ -9,7 +9,7 @@ from facts.patroni import PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
 from facts.postgresql import RestartParameters
 from operations import run
-from operations.patroni.dynamic_config import without_altered
+from operations.patroni.dynamic_config import due_restarts
 from operations.postgresql import unlogged
 from operations.preflight.releases import platform_of
 from operations.record import applied
@@ -93,7 +93,7 @@ def _read_running(node: Node) -> Running:
             configuration = read(PatroniConfig, on=member.name, url=cluster.rest_url(member))
             if configuration:
                 status = read(PatroniStatus, on=member.name, urls=cluster.rest_urls) or []
-                members, _ = without_altered(node, status)
+                members, _ = due_restarts(node, status)
                 parameters = read(RestartParameters, on=member.name, **node.server) or ()
                 pending = [m.name for m in members if m.pending_restart]
                 in_place = any(m.is_leader and m.lowers for m in members)

@@ -64,6 +64,7 @@ def changes(
         *_databases(wanted, applied, state),
         *privileges.grant(wanted, existing, state["filled"]),
         *_drop_roles(wanted, state),
+        *installed_extensions.own(state),
     ]
     return [statement for statement in statements if statement.database not in closed]
 

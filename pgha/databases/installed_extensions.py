@@ -5,8 +5,14 @@ from collections.abc import Collection, Iterator
 from pgha.databases.server_state import DatabaseState, ServerState
 from pgha.errors import ClusterError
 from pgha.settings.databases import Database, Objects, present
-from pgha.sql import Statement, name_of
-from pgha.systems.extensions import KNOWN, split
+from pgha.sql import SHARED, Statement, name_of
+from pgha.systems.extensions import KNOWN, STATEMENTS, split
+
+# Hardening guides drop the schema public.
+CREATE_STATEMENTS = (
+    "CREATE SCHEMA IF NOT EXISTS public;"
+    f" CREATE EXTENSION IF NOT EXISTS {STATEMENTS} SCHEMA public;"
+)
 
 
 def changes(
@@ -20,6 +26,12 @@ def changes(
             yield Statement(name, f"CREATE EXTENSION {name_of(extension)} CASCADE;")
         elif installed[extension][2]:
             yield Statement(name, f"ALTER EXTENSION {name_of(extension)} UPDATE;")
+
+
+def own(state: ServerState) -> Iterator[Statement]:
+    """Create pg_stat_statements. That needs no library, so it works after the next restart."""
+    if not state["has_statements"]:
+        yield Statement(SHARED, CREATE_STATEMENTS, f"CREATE EXTENSION {STATEMENTS};")
 
 
 def kept(wanted: Objects, state: ServerState) -> list[str]:

@@ -48,6 +48,7 @@ class ServerState(TypedDict):
     """What exists in PostgreSQL.
 
     + wal_level, libraries: as PostgreSQL has started with them; shared_preload_libraries
+    + has_statements: the database postgres has the extension pg_stat_statements
     + available: the extensions whose packages are installed
     + grants: privileges; `partial` has those that a role has on some tables of a schema only
     + filled: database, kind and schema for schemas that contain tables or sequences
@@ -56,6 +57,7 @@ class ServerState(TypedDict):
     in_recovery: bool
     wal_level: str
     libraries: str
+    has_statements: bool
     available: list[str]
     roles: dict[str, RoleState]
     databases: dict[str, DatabaseState]

@@ -9,17 +9,19 @@ from typing import Any
 from pgha.cluster import Cluster
 from pgha.deploy.record import Record, settings, version
 from pgha.postgres import pools
-from pgha.postgres.patroni_config import dynamic_configuration, merge
+from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements
 from pgha.safety import lowers
 from pgha.secrets import Secrets, ca_rotation, replaced_passwords
 from pgha.settings import EFFECTS
 from pgha.settings.types import Effect
 from pgha.systems import sizing
+from pgha.systems.extensions import only_adds_statements
 from pgha.text import listed
 
 LONGEST_VALUE = 40
 NEW_UNITS = "restarts services whose units differ, one host after the other"
 RESTARTS, SWITCHOVER = "restarts PostgreSQL on", "with one switchover"
+NEXT_RESTART = "takes effect with the next restart of PostgreSQL, and causes none"
 PARAMETERS = "postgresql_parameters"
 
 
@@ -111,6 +113,8 @@ def _add_parameters(
     reloads, restarts, in_place = list[str](), list[str](), running.restarts_in_place
     for name, value in patch.get("postgresql", {}).get("parameters", {}).items():
         changes = restarts if name in running.restart_parameters else reloads
+        if only_adds_statements(name, old.get(name), value) and not names_statements(cluster):
+            changes = groups.setdefault(NEXT_RESTART, [])
         changes.append(_change(f"{PARAMETERS}.{name}", old.get(name), value))
         in_place |= lowers(name, old.get(name), value)
     if reloads:

@@ -123,8 +123,7 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
 
 def _extension_parameters(cluster: Cluster) -> dict[str, Any]:
     others = str(cluster.postgresql.parameters.get(extensions.PRELOAD, ""))
-    libraries = extensions.libraries(cluster.extensions, others)
-    parameters = {extensions.PRELOAD: libraries} if libraries else {}
+    parameters = {extensions.PRELOAD: extensions.libraries(cluster.extensions, others)}
     for name, database in cluster.databases.items():
         if "pg_cron" in database.extensions:  # it works in one database only
             parameters["cron.database_name"] = name
@@ -133,11 +132,18 @@ def _extension_parameters(cluster: Cluster) -> dict[str, Any]:
     return parameters
 
 
+def names_statements(cluster: Cluster) -> bool:
+    """Return whether the settings name pg_stat_statements. Only then a deploy restarts for it."""
+    libraries = extensions.split(cluster.postgresql.parameters.get(extensions.PRELOAD, ""))
+    return extensions.STATEMENTS in {*cluster.extensions, *libraries}
+
+
 # --- merging it -------------------------------------------------------------------------------
 
 # A key of the dynamic configuration that Patroni ignores. It records what the last deploy applied,
 # to distinguish a key that the settings have dropped from one that was added by hand.
 APPLIED = "pgha_applied"
+_LIBRARIES = ("postgresql", "parameters", extensions.PRELOAD)
 
 _Flat = dict[tuple[str, ...], Any]
 """A nested document as one value per path."""
@@ -163,7 +169,12 @@ def merge(live: Mapping[str, Any], desired: Mapping[str, Any]) -> ConfigPatch:
     """
     applied, settings = _flatten(live.get(APPLIED) or {}), _flatten(desired)
     current = _flatten({key: value for key, value in live.items() if key != APPLIED})
-    changes = _changes(current, settings, applied)
+    by_hand: _Flat = {}
+    if _LIBRARIES in current.keys() - applied and settings.get(_LIBRARIES) == extensions.STATEMENTS:
+        # The settings name no library, so this key remains the administrator's.
+        by_hand[_LIBRARIES] = extensions.with_statements(current[_LIBRARIES])
+        del settings[_LIBRARIES]
+    changes = _changes(current, settings | by_hand, applied)
     record = _changes(applied, settings, applied)
     lines = tuple(
         f"{'.'.join(path)}: {_text(current.get(path))} -> {_text(value)}"

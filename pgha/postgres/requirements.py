@@ -5,9 +5,10 @@ PostgreSQL would not start otherwise. Each function raises ClusterError.
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 from pgha.errors import ClusterError
+from pgha.systems.extensions import PRELOAD, split
 
 
 @dataclass(frozen=True)
@@ -53,15 +54,26 @@ def require_memory(
 
 
 class DataNeeds(TypedDict):
-    """Replication slots and prepared transactions; `logical` are the names of logical slots."""
+    """Replication slots and prepared transactions.
+
+    + logical: the names of logical slots
+    + libraries: shared_preload_libraries, if it comes from a file that Patroni's would override
+    """
 
     slots: int
     logical: list[str]
     prepared: int
+    libraries: NotRequired[str | None]
 
 
 def require_for_data(host: str, parameters: Mapping[str, Any], needs: DataNeeds) -> None:
-    """Require that parameters allow the slots and prepared transactions that exist on a host."""
+    """Require that parameters allow the libraries, slots and prepared transactions of a host."""
+    libraries = needs.get("libraries") or ""
+    if {*split(libraries)} - {*split(parameters.get(PRELOAD, ""))}:
+        raise ClusterError(
+            f"{host} loads {libraries} through postgresql.base.conf, which a deploy overrides",
+            f'Add "{PRELOAD}": "{libraries}" to postgresql_parameters.',
+        )
     if needs["logical"] and parameters["wal_level"] != "logical":
         slot = needs["logical"][0]
         raise ClusterError(

@@ -5,6 +5,8 @@ from dataclasses import dataclass
 from typing import Any
 
 PRELOAD = "shared_preload_libraries"
+# Every cluster loads this library, and has its extension in the database postgres.
+STATEMENTS = "pg_stat_statements"
 
 
 @dataclass(frozen=True)
@@ -23,7 +25,7 @@ class Extension:
 POSTGIS = Extension("postgresql-{}-postgis-3", "postgis36_{}")
 # PostgreSQL loads the libraries in this order.
 KNOWN = {
-    "pg_stat_statements": Extension(library="pg_stat_statements"),
+    STATEMENTS: Extension(library=STATEMENTS),
     "pgaudit": Extension("postgresql-{}-pgaudit", "pgaudit_{}", "pgaudit"),
     "pg_cron": Extension("postgresql-{}-cron", "pg_cron_{}", "pg_cron"),
     "postgis": POSTGIS,
@@ -39,13 +41,24 @@ def libraries(extensions: Iterable[str], others: str = "") -> str:
 
     + others: the libraries that the settings name; they come first, in their order
     """
-    needed = (known.library for name, known in KNOWN.items() if name in {*extensions})
+    needed = (known.library for name, known in KNOWN.items() if name in {STATEMENTS, *extensions})
     return ",".join(dict.fromkeys([*split(others), *filter(None, needed)]))
 
 
 def split(value: object) -> list[str]:
     """Return the names in a value of shared_preload_libraries."""
     return [name.strip() for name in str(value).split(",") if name.strip()]
+
+
+def with_statements(value: str) -> str:
+    """Return libraries with pg_stat_statements. Even other blanks would need a restart."""
+    return value if STATEMENTS in split(value) else libraries((), value)
+
+
+def only_adds_statements(parameter: str, old: object, new: object) -> bool:
+    """Return whether the change of a parameter does nothing but load pg_stat_statements."""
+    others = [name for name in split(new) if name != STATEMENTS]
+    return parameter == PRELOAD and STATEMENTS in split(new) and others == split(old or "")
 
 
 def without_new_libraries(
@@ -56,7 +69,7 @@ def without_new_libraries(
     + running: the current parameters
     + settings: postgresql_parameters, if their libraries have to be installed already
     """
-    installed = {*split(running.get(PRELOAD, "")), *split(settings.get(PRELOAD, ""))}
+    installed = {STATEMENTS, *split(running.get(PRELOAD, "")), *split(settings.get(PRELOAD, ""))}
     names = [name for name in split(parameters.get(PRELOAD, "")) if name in installed]
     return {
         **{name: value for name, value in parameters.items() if name != PRELOAD},

@@ -134,7 +134,7 @@ class Platform:
             names += ["patroni", "pgbackrest"]
             names += self._servers
             if self.is_debian:
-                names += ["python3-etcd", "openssh-client", "curl"]
+                names += ["python3-etcd", "openssh-client", "curl", "pg-activity"]
             else:  # curl or curl-minimal is installed already, and they conflict with each other
                 names += ["patroni-etcd", "openssh-clients"]
         if "haproxy" in groups:

@@ -21,6 +21,7 @@ pytestmark = pytest.mark.long
 # By commit, a system on which that version was tested.
 RELEASES = {"eb387fa": "forky", "f4a13fa9": "debian13-pg17"}
 HAPROXY = bed.HOSTS["haproxy"].address
+STREAMS = "SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'"
 # Their examples in the released documentation run here.
 SCRIPTS = (
     "deploy", "verify", "day2/status", "day2/drift", "day2/switchover", "day2/rotate_passwords",
@@ -100,6 +101,10 @@ def test_this_version_continues_with_the_cluster(inventory: Path, released: Path
     again = json.loads(run(bed.ROOT, str(inventory), "deploy.py", "-y", "--json"))
     changes = [each["name"] for each in again["results"]["operations"] if each["success"]]
     assert changes == []
+    name = replica(inventory.parent)
+    bed.on("node1", f"patronictl restart --force shop {name}")
+    assert int(bed.sql(name.removeprefix("shop-"), "SELECT count(*) FROM pg_stat_statements")) > 0
+    bed.wait_until("a healthy cluster", lambda: bed.sql(name.removeprefix("shop-"), STREAMS))
 
 
 def test_the_examples_of_the_released_documentation_still_work(

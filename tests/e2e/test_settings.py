@@ -76,13 +76,13 @@ def test_a_parameter_that_needs_a_restart_takes_down_one_member_at_a_time(cluste
 
 @pytest.mark.long
 def test_a_deploy_removes_only_parameters_that_the_settings_had(cluster: None) -> None:
-    bed.deploy("--data", parameters(log_min_duration_statement="500ms"))
-    assert values("log_min_duration_statement") == {"500ms"}
+    bed.deploy("--data", parameters(log_min_duration_sample="500ms"))
+    assert values("log_min_duration_sample") == {"500ms"}
     bed.on("node1", f"{PATRONICTL} edit-config --force -p log_temp_files=0 pgha")
     run = bed.deploy()
-    assert "log_min_duration_statement: '500ms' -> (not set)" in run.stderr
+    assert "log_min_duration_sample: '500ms' -> (not set)" in run.stderr
     bed.wait_until(
-        "a reload of PostgreSQL", lambda: values("log_min_duration_statement") == {"-1"}, 60
+        "a reload of PostgreSQL", lambda: values("log_min_duration_sample") == {"-1"}, 60
     )
     assert values("log_temp_files") == {"0"}
     bed.on("node1", f"{PATRONICTL} edit-config --force -p log_temp_files=null pgha")
@@ -117,8 +117,8 @@ def test_a_wrong_parameter_can_be_taken_back(cluster: None) -> None:
         lambda: {member["state"] for member in bed.members().values()}.isdisjoint(UP),
         deadlines.FAILOVER,
     )
-    assert "shared_preload_libraries: 'none' -> (not set)" in bed.deploy().stderr
-    assert values("shared_preload_libraries") == {""}
+    assert "shared_preload_libraries: 'none' -> 'pg_stat_statements'" in bed.deploy().stderr
+    assert values("shared_preload_libraries") == {"pg_stat_statements"}
 
 
 @pytest.mark.long

@@ -57,6 +57,7 @@ _objects = {
     "filled": [],
     "wal_level": "replica",
     "libraries": "",
+    "has_statements": True,
     "available": [],
 }
 _psql = {

@@ -282,6 +282,7 @@ def temporary_instance(short: Mapping[str, Any], _: Query) -> Start:
 def server_objects(short: str, _: Query) -> ServerState:
     state = ServerState(
         in_recovery=short == "replica", wal_level="replica", libraries="", available=[],
+        has_statements=True,
         roles={}, databases={}, grants=[], partial=[], filled=[],
     )  # fmt: skip
     if short == "ready":

@@ -63,6 +63,7 @@ def server(
         partial=partial or [],
         filled=filled or [],
         libraries=libraries,
+        has_statements=True,
         available=[],
     )
 

@@ -20,6 +20,7 @@ fact:
   address: 10.0.0.11
   reasons: []
   is_paused: false
+  awaits_statements: false
 - name: node2
   role: replica
   state: streaming
@@ -32,6 +33,7 @@ fact:
   address: 10.0.0.12
   reasons: []
   is_paused: false
+  awaits_statements: false
 - name: node3
   role: replica
   state: stopped
@@ -44,3 +46,4 @@ fact:
   address: 10.0.0.13
   reasons: []
   is_paused: false
+  awaits_statements: false

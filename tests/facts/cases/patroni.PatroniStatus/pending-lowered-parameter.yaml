@@ -21,6 +21,7 @@ fact:
   address: ""
   reasons: [max_connections, shared_buffers]
   is_paused: false
+  awaits_statements: false
 - name: node2
   role: replica
   state: streaming
@@ -33,3 +34,4 @@ fact:
   address: ""
   reasons: [max_connections]
   is_paused: false
+  awaits_statements: false

@@ -20,6 +20,7 @@ fact:
   address: ""
   reasons: []
   is_paused: false
+  awaits_statements: false
 - name: node2
   role: replica
   state: unreachable
@@ -32,3 +33,4 @@ fact:
   address: ""
   reasons: []
   is_paused: false
+  awaits_statements: false

@@ -13,5 +13,6 @@ commands:
     SET log_transaction_sample_rate = 0;
     SET log_duration = off;
     SET log_min_error_statement = 'panic';
+    SET pg_stat_statements.track = 'none';
     DO $$BEGIN IF current_setting('cluster_name') <> 'pgha' THEN RAISE 'the PostgreSQL on this host does not belong to cluster pgha'; END IF; END$$;
     CHECKPOINT;
