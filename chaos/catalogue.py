@@ -46,6 +46,7 @@ from chaos.steps import (
 )
 from chaos.target import Target
 from pgha.metrics import PORTS
+from pgha.procedures.why.causes import Cause
 
 Chooser = Callable[[Target, Random], list[str]]
 Expectation = Literal["writes resume", "no write fails", "writes stop"]
@@ -63,6 +64,7 @@ class Fault:
     + expected: "no write fails" implies an unchanged timeline; "writes stop" lasts until the fault
       ends
     + changes_primary: the fault lasts until there is another primary
+    + cause: what `pgha why` has to name if the primary changes
     + is_slow: takes minutes, so random schedules leave it out
     + members: how many database hosts the cluster needs
     + count: how many faults it consists of
@@ -80,6 +82,7 @@ class Fault:
     clean_up: Step = do_nothing
     expected: Expectation = "writes resume"
     changes_primary: bool = False
+    cause: Cause | None = None
     is_slow: bool = False
     members: int = 1
     count: int = 1
@@ -132,16 +135,16 @@ SINGLE: dict[str, Fault] = {
         ),
         Fault(
             "postmaster-killed", "PostgreSQL on the primary is killed (SIGKILL)",
-            primary, send_signal("KILL", POSTMASTER), drill=True,
+            primary, send_signal("KILL", POSTMASTER), drill=True, cause=Cause.CRASH,
         ),
         Fault(
             "patroni-and-postmaster-killed", "Patroni and PostgreSQL on the primary are killed",
-            primary, send_signal("KILL", PATRONI, POSTMASTER), drill=True,
+            primary, send_signal("KILL", PATRONI, POSTMASTER), drill=True, cause=Cause.BOTH_CRASHED,
         ),
         Fault(
             "patroni-frozen", "Patroni on the primary is frozen until its leader lock has expired",
             primary, send_signal("STOP", PATRONI), send_signal("CONT", PATRONI),
-            duration=BEYOND_TTL, changes_primary=True,
+            duration=BEYOND_TTL, changes_primary=True, cause=Cause.PATRONI_HUNG,
         ),
         Fault(
             "postmaster-frozen", "PostgreSQL's postmaster on the primary is frozen (SIGSTOP)",
@@ -151,47 +154,51 @@ SINGLE: dict[str, Fault] = {
             "primary-killed", "the primary's host loses power; etcd's leader is on another host",
             primary, CUT_POWER, power("start"),
             prepare=in_order(place_etcd_leader(False), wait_for_early_failover),
-            changes_primary=True,
+            changes_primary=True, cause=Cause.POWER,
         ),
         Fault(
             "primary-and-etcd-leader-killed",
             "the primary's host loses power; etcd's leader is on the same host",
             primary, CUT_POWER, power("start"),
             prepare=in_order(place_etcd_leader(True), wait_for_early_failover),
-            changes_primary=True,
+            changes_primary=True, cause=Cause.POWER,
         ),
         Fault(
             "primary-paused", "the primary's host is frozen until its leader lock has expired",
             primary, power("pause"), power("unpause"), duration=BEYOND_TTL, changes_primary=True,
+            cause=Cause.FROZEN,
         ),
         Fault(
             "primary-shut-down", "the primary's host shuts down cleanly and starts again",
-            primary, power("stop"), power("start"), changes_primary=True,
+            primary, power("stop"), power("start"), changes_primary=True, cause=Cause.SHUTDOWN,
         ),
         Fault(
             "primary-isolated", "the primary is isolated from all other hosts",
             primary, isolate(), RECONNECT,
             prepare=wait_for_early_failover, duration=BEYOND_TTL, changes_primary=True,
+            cause=Cause.NETWORK,
         ),
         Fault(
             "primary-receives-nothing", "the primary can send to other hosts, but receives nothing",
             primary, isolate(["input"]), RECONNECT,
             prepare=wait_for_early_failover, duration=BEYOND_TTL, changes_primary=True,
+            cause=Cause.NETWORK,
         ),
         Fault(
             "primary-sends-nothing", "the primary receives from other hosts, but cannot send",
             primary, isolate(["output"]), RECONNECT,
-            prepare=wait_for_early_failover, changes_primary=True,
+            prepare=wait_for_early_failover, changes_primary=True, cause=Cause.NETWORK,
         ),
         Fault(
             "primary-suspended",
             "the primary's host freezes with its network, and continues just after the failover",
             primary, in_order(isolate(), power("pause")), in_order(power("unpause"), RECONNECT),
-            prepare=wait_for_early_failover, changes_primary=True,
+            prepare=wait_for_early_failover, changes_primary=True, cause=Cause.FROZEN,
         ),
         Fault(
             "primary-back-during-vote", "the primary is isolated until the replicas vote",
             primary, isolate(), RECONNECT, prepare=wait_for_early_failover, duration=DURING_VOTE,
+            cause=Cause.NETWORK,
         ),
         Fault(
             "primary-cut-from-one", "one replica loses the primary, and the others do not",
@@ -201,6 +208,7 @@ SINGLE: dict[str, Fault] = {
         Fault(
             "primary-cut-from-all", "all replicas lose the primary, which still reaches etcd",
             primary, isolate_from_replicas, RECONNECT, prepare=wait_for_early_failover, duration=8,
+            cause=Cause.NETWORK,
         ),
         Fault(
             "primary-cut-from-etcd", "the primary reaches no etcd member, but all replicas",
@@ -244,22 +252,22 @@ SINGLE: dict[str, Fault] = {
         Fault(
             "etcd-and-a-replica-lost", "all etcd members stop, and a replica's host loses power",
             replica, _stop_etcd_and_kill, _start_hosts_and_etcd,
-            duration=45, expected="writes stop",
+            duration=45, expected="writes stop", cause=Cause.ETCD,
         ),
         Fault(
             "two-hosts-killed", "the hosts of the primary and of a replica lose power at once",
-            primary_and_replica, power("kill"), power("start"), duration=10,
+            primary_and_replica, power("kill"), power("start"), duration=10, cause=Cause.POWER,
         ),
         Fault(
             "two-of-five-killed",
             "of five members, the hosts of the primary and of a replica lose power at once",
             primary_and_replica_without_etcd, power("kill"), power("start"),
-            changes_primary=True, members=5,
+            changes_primary=True, members=5, cause=Cause.POWER,
         ),
         Fault(
             "all-hosts-killed", "all hosts lose power, and start again in any order",
             all_hosts_in_any_order, power("kill"), _start_one_after_the_other,
-            duration=15, expected="writes stop",
+            duration=15, expected="writes stop", cause=Cause.POWER,
         ),
         Fault(
             "haproxy-killed", "HAProxy on the host with the virtual IP is killed (SIGKILL)",
@@ -278,21 +286,22 @@ SINGLE: dict[str, Fault] = {
         ),
         Fault(
             "switchover", "a replica becomes the primary by a switchover (day2/switchover.py)",
-            replica, switch_over, drill=True,
+            replica, switch_over, drill=True, cause=Cause.SWITCHOVER,
         ),
         Fault(
             "switchover-to-each", "each member in turn becomes the primary by a switchover",
-            replicas_then_primary, switch_over, is_slow=True,
+            replicas_then_primary, switch_over, is_slow=True, cause=Cause.SWITCHOVER,
         ),
         Fault(
             "rolling-restart", "all hosts restart, one after the other",
             all_hosts, one_by_one(power("stop"), power("start")), is_slow=True,
+            cause=Cause.SHUTDOWN,
         ),
         Fault(
             "wal-disk-full", "the primary's disk for WAL is full",
             primary, fixtures.FILL_WAL_DISK, fixtures.EMPTY_WAL_DISK,
             prepare=fixtures.mount_small_wal_disk, clean_up=fixtures.UNMOUNT_SMALL_WAL_DISK,
-            duration=20, is_slow=True,
+            duration=20, is_slow=True, cause=Cause.DISK_FULL,
         ),
         Fault(
             "clock-stepped", "the clock that the primary's Patroni reads jumps an hour ahead",
@@ -315,6 +324,7 @@ DOUBLE: dict[str, Fault] = {
             in_order(on(1, SCHEDULE_SWITCHOVER), on(1, isolate_from_primary), last(1),
                      on(0, CUT_POWER), on(1, RECONNECT)),
             on(0, power("start")), prepare=on(0, wait_for_early_failover), changes_primary=True,
+            cause=Cause.POWER,
         ),
         Fault(
             "only-copy-crashed",
@@ -323,12 +333,14 @@ DOUBLE: dict[str, Fault] = {
             in_order(on(2, delay_replay), last(2), on(1, isolate_from_primary), last(1),
                      on(0, CUT_POWER), on(1, RECONNECT), on(2, shell("pkill -KILL -x postgres"))),
             on(0, power("start")), prepare=on(0, wait_for_early_failover), changes_primary=True,
+            cause=Cause.POWER,
         ),
         Fault(
             "commits-canceled",
             "the primary reaches no replica, clients cancel their commits, and it loses power",
             primary, in_order(isolate_from_replicas, last(2), CUT_POWER), power("start"),
             prepare=wait_for_early_failover, changes_primary=True, clients=CANCELING,
+            cause=Cause.POWER,
         ),
         Fault(
             "replica-keeps-confirming",
@@ -336,7 +348,7 @@ DOUBLE: dict[str, Fault] = {
             primary_then_replicas,
             in_order(on(1, ISOLATE_FROM_ETCD), on(0, send_signal("STOP", PATRONI))),
             in_order(on(0, send_signal("CONT", PATRONI)), on(1, RECONNECT)),
-            duration=BEYOND_TTL + 5,
+            duration=BEYOND_TTL + 5, cause=Cause.PATRONI_HUNG,
         ),
     )
 }  # fmt: skip

@@ -26,6 +26,7 @@ from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.safety import leader
 from pgha.tasks import ANY
+from pgha.tls import PATRONI_CURL
 
 CONNECT_SECONDS = 5
 NEEDS_PASSWORD, NO_LOGIN = 77, 255  # exit statuses
@@ -108,6 +109,14 @@ def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> s
     down = [name for name, process in tries.items() if process.returncode == NO_LOGIN]
     problems = [problem] * (len(down) < len(tries)) + [f"could not log in to {n}" for n in down]
     raise ClusterError("; ".join(problems), "Look at `pgha check`, and try ssh to the host.")
+
+
+def find_member(cluster: Cluster, is_replica: bool = False) -> str:
+    """Return the primary, or a replica that is streaming."""
+    curl = f"{PATRONI_CURL} https://{{address}}:{cluster.patroni.rest_port}"
+    test = f"{curl}/replica | grep -q streaming" if is_replica else f"{curl}/leader"
+    problem = "no replica is streaming" if is_replica else "there is no primary"
+    return find(cluster.postgres_members, test, problem)
 
 
 def start(name: str, words: Sequence[str], user: str = "postgres", **streams: Any) -> Process:

@@ -91,6 +91,8 @@ TASKS = {task.name: task for task in (
     _harmless("check", "verify.py", is_partial=True),
     _harmless("drift", "day2/drift.py", DEPLOYS, is_partial=True, runs_in=USUAL | OUTAGES),
     _harmless("logs"),
+    _harmless("why"),
+    _harmless("top"),
     _harmless("live", uses=()),
     _harmless("psql"),
     _harmless("patronictl"),

@@ -3,13 +3,17 @@
 import os
 import sys
 from collections.abc import Sequence
+from datetime import UTC, datetime
 
 import click
 
 from operations import sessions
+from operations.procedures import activity
+from operations.procedures.why import explain
 from operations.util import manual
 from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
+from pgha.procedures.why.promotions import parse_time
 from pgha.text import table
 from pgha_cli.command_line import EXCLUDE, command, enter, excluding, host, run
 
@@ -67,6 +71,49 @@ def logs(name: str, follow: bool, lines: int) -> None:
     found = sessions.find([sessions.require_host(enter("logs"), host(name))])
     words = ["journalctl", "-f" if follow else "--no-pager", "-n", str(lines)]
     sessions.execute(found, [*words, *(f"--unit={unit}" for unit in UNITS)], "root")
+
+
+@command(HEADING)
+@click.argument("words", metavar="[TIME]", nargs=-1)
+def why(words: Sequence[str]) -> None:
+    """Explain the last change of the primary, or the one at a time.
+
+    It shows the cause, how long writes stopped, whether commits can be lost, one timeline from the
+    journals of all hosts, and what is left to do. It also writes that to a file. A time without a
+    zone is that of this machine.
+
+    \b
+        pgha why
+        pgha why 03:12
+        pgha why "2026-03-01 03:12 UTC"
+    """
+    time = parse_time(" ".join(words), datetime.now(UTC)) if words else None
+    explain(enter("why"), time)
+
+
+@command(HEADING)
+@click.argument("name", metavar="[HOST]", required=False)
+@click.option("--queries", is_flag=True, help="List the queries that have taken the most time.")
+@click.option("--query", type=int, metavar="ID", help="Show one query with its whole text.")
+def top(name: str | None, queries: bool, query: int | None) -> None:
+    """Show sessions, waits and locks live, or the costliest queries.
+
+    It runs pg_activity on the primary, or on another member. F1, F2 and F3 show the sessions that
+    run, wait and block; q ends it. Without a terminal, it prints the sessions once.
+
+    \b
+        pgha top
+        pgha top node2 --queries
+    """
+    cluster = enter("top")
+    if name:
+        member = sessions.find([sessions.require_host(cluster, host(name), "postgres")])
+    else:
+        member = sessions.find_member(cluster)
+    if queries or query is not None:
+        activity.show_queries(cluster, member, query)
+    else:
+        activity.show_sessions(cluster, member)
 
 
 @command(HEADING)

@@ -7,7 +7,6 @@ import click
 from operations import sessions
 from operations.procedures import one_member
 from pgha.cluster import SOCKET_DIR
-from pgha.tls import PATRONI_CURL
 from pgha_cli.command_line import (
     YES,
     command,
@@ -37,12 +36,8 @@ def psql(replica: bool, database: str, arguments: Sequence[str]) -> None:
     cluster = enter("psql")
     if database.startswith("-"):  # an option of psql, without a database
         database, arguments = "postgres", (database, *arguments)
-    curl = f"{PATRONI_CURL} https://{{address}}:{cluster.patroni.rest_port}"
-    test = f"{curl}/replica | grep -q streaming" if replica else f"{curl}/leader"
-    problem = "no replica is streaming" if replica else "there is no primary"
     login = ("-h", SOCKET_DIR, "-p", str(cluster.postgresql.port), "-d", database)
-    name = sessions.find(cluster.postgres_members, test, problem)
-    sessions.execute(name, ["psql", *login, *arguments])
+    sessions.execute(sessions.find_member(cluster, replica), ["psql", *login, *arguments])
 
 
 @command(HEADING)

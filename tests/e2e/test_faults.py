@@ -13,6 +13,7 @@ import os
 import time
 from collections.abc import Callable
 from dataclasses import asdict
+from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -22,8 +23,10 @@ import pytest
 from chaos import archive, baseline, catalogue
 from chaos.catalogue import Fault
 from chaos.trial import INVARIANTS, Trial
+from pgha.procedures.why.causes import Cause
 from tests.bench.failover_page import Record
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import pgha
 from tests.testbed import control
 from tests.testbed.hosts import STATE
 
@@ -99,6 +102,21 @@ def test_invariant_holds_for_every_fault(trials: list[Trial], invariant: str) ->
         if trial.violations[invariant]
     }
     assert not violations, f"PGHA_SEED={SEED}, see {RESULTS}"
+
+
+def test_why_names_the_cause_of_nine_in_ten_and_never_a_wrong_one(
+    trials: list[Trial], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    changes, unknown = [trial for trial in trials if trial.primary[0] != trial.primary[1]], []
+    for trial in changes:
+        promoted = datetime.fromtimestamp(trial.fault_began + trial.outage, UTC)
+        report = " ".join(pgha("why", promoted.isoformat()).split())
+        (named,) = [c for c in Cause if c.sentence.format(trial.primary[0]) in report]
+        if named is not catalogue.FAULTS[trial.fault].cause:
+            assert "unknown" in named.sentence, f"{trial.fault}: {report}"
+            unknown.append(trial.fault)
+    assert len(unknown) <= len(changes) / 10, unknown
 
 
 def test_archive_is_complete_after_all_faults(trials: list[Trial]) -> None:

@@ -97,6 +97,8 @@ USES = {
     "check": Use("check", changes=False, misses_hosts=True),
     "drift": Use("drift", changes=False, code=3),
     "logs": Use("logs @fake/node3"),
+    "why": Use("why"),
+    "top": Use("top @fake/node3 --queries"),
     "live": Use("live", changes=False, code=1),
     "psql": Use("psql -c SELECT"),
     "patronictl": Use("patronictl list"),

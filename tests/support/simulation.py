@@ -40,7 +40,7 @@ from pgha.procedures.upgrade import trial_report
 from pgha.procedures.upgrade.major import MajorPlan, UpgradeState
 from pgha.procedures.upgrade.minor import Update
 from pgha.safety import EtcdMember, PatroniMember
-from pgha_cli.commands import moving_in
+from pgha_cli.commands import looking, moving_in
 from tests.support import adoption, fact_values
 from tests.support.clusters import ADDRESSES
 
@@ -362,6 +362,7 @@ def _replace_sessions(simulation: Simulation) -> None:
     for name in ("begin", "show", "move_writes", "finish"):
         setattr(actions, name, note)
     accidents.show = put_back.restore = note  # type: ignore[assignment]
+    vars(looking)["explain"] = note
     drill._run_trials = lambda *_: note() or []
     # After an adoption, `pgha` becomes a deploy.
     vars(moving_in)["os"] = SimpleNamespace(execv=lambda *_: sys.exit(0))

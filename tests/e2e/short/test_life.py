@@ -52,6 +52,9 @@ def test_a_failover_finds_the_replica_that_has_the_last_commit() -> None:
         bed.docker("start", bed.container(old))
         PARIS.wait_writing()
     assert PARIS.sql("SELECT id FROM orders") == "7"
+    report = " ".join(PARIS.run("pgha why").split())
+    assert f"The primary changed from {old} to {ahead}" in report
+    assert "No acknowledged commit is lost" in report
 
 
 def test_an_accident_is_found_and_undone() -> None:

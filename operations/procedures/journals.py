@@ -1,0 +1,165 @@
+"""Read the journals of all hosts at once, without waiting long for a host that is down."""
+
+import json
+import shlex
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from statistics import median_low
+from subprocess import DEVNULL, PIPE
+from typing import Any
+
+import gevent
+
+from operations import sessions
+from pgha.cluster import Cluster
+from pgha.procedures.why import events, promotions
+from pgha.procedures.why.events import FOLLOWS, HOLDS_LOCK, Event, Kind
+from pgha.procedures.why.promotions import Promotion
+from pgha.tls import PATRONI_CURL
+
+# How long a login may take (more if the fastest one was slow), how long a read of a journal may
+# take, and when to give up a host that has accepted the login.
+LOGIN_SECONDS, READ_SECONDS, ANSWER_SECONDS = 3, 4, 15
+END = "pgha-end"
+JOURNAL = f"timeout {READ_SECONDS} journalctl -qa -o short-unix --no-hostname"
+# The journal has an index of whole messages, so this takes no time even in gigabytes.
+PROMOTIONS = f"{JOURNAL} SYSLOG_IDENTIFIER=patroni 'MESSAGE=server promoting'"
+# The priorities leave out HAProxy's line for each session.
+MATCHES = (
+    "SYSLOG_IDENTIFIER=patroni SYSLOG_IDENTIFIER=pgha-early-failover SYSLOG_IDENTIFIER=etcd"
+    " SYSLOG_IDENTIFIER=systemd-journald + _PID=1 + _TRANSPORT=kernel"
+    " + SYSLOG_IDENTIFIER=haproxy PRIORITY=1 PRIORITY=5"
+)
+# A read ends after some of Patroni's loops with a primary, or after some seconds with messages. So
+# it passes an outage of any length, and reaches the next start of a host that was down.
+LIMIT = (
+    f'int($1) != second {{ print $1, "systemd-journald: {Kind.ALIVE.pattern}"; seconds-- }}'
+    f" {{ print; second = int($1) }} /{HOLDS_LOCK}|{FOLLOWS}/ {{ loops-- }}"
+    " !seconds || !loops { exit }"
+)
+CUT_OFF = f"[ $? != 124 ] || printf '\\n0.0 systemd-journald: {Kind.CUT_OFF.pattern}\\n'"
+
+
+@dataclass
+class _State:
+    """What a host reports first.
+
+    + clock: how far it is ahead of this machine's, and the possible error of that
+    + logged, recorded: the promotions in its journal, and in Patroni's history
+    """
+
+    clock: tuple[float, float]
+    member: dict[str, Any] = field(default_factory=dict)
+    logged: list[Promotion] = field(default_factory=list)
+    recorded: list[Promotion] = field(default_factory=list)
+
+
+class Journals:
+    """A shell of root on each host that answers.
+
+    + ahead: by how many seconds the clock of a host differs from most others, if it does
+    + now: by those other clocks
+    + members: what each Patroni that answers reports about itself
+    + promotions: all that are known, in order
+    """
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, began = cluster, time.monotonic()
+        first = sessions.find(cluster.hosts)  # which shows whether sudo needs a password
+        self._login_seconds = LOGIN_SECONDS + 2 * (time.monotonic() - began)
+        self.shells: dict[str, Any] = {
+            name: sessions.start(name, ["sh"], "root", stdout=PIPE, stderr=DEVNULL)
+            for name in dict.fromkeys([first, *(host.name for host in cluster.hosts)])
+        }
+        states: dict[str, _State] = self._on_all(self._state)
+        usual, doubt = median_low([state.clock for state in states.values()] or [(0.0, 0.0)])
+        self.now = time.time() + usual
+        self.ahead = {
+            name: state.clock[0] - usual
+            for name, state in states.items()
+            if abs(state.clock[0] - usual) > state.clock[1] + doubt + 0.2
+        }
+        self.members = {name: state.member for name, state in states.items() if state.member}
+        self.promotions = promotions.merge(
+            [self._corrected(each) for state in states.values() for each in state.logged],
+            {self._corrected(each) for state in states.values() for each in state.recorded},
+        )
+
+    def close(self) -> None:
+        for shell in self.shells.values():
+            shell.kill()
+
+    def around(self, at: float, since: float) -> list[Event]:
+        """Return the events that lead to a time, not earlier than `since`, and those after it."""
+        patroni = self.cluster.patroni
+        loops = (patroni.ttl + 60) // patroni.loop_wait
+        wanted = shlex.quote("|".join(rf"\b{kind.pattern}" for kind in Kind))
+
+        def scan(options: str, seconds: int, loops: int = -1) -> str:
+            return (
+                f"{{ {JOURNAL} {options} {MATCHES}; {CUT_OFF}; }}"
+                f" | awk -v seconds={seconds} -v loops={loops} '{LIMIT}' | cut -c -500"
+                f" | grep --line-buffered -aP {wanted} &"
+            )
+
+        def read(name: str) -> list[Event]:
+            ahead = self.ahead.get(name, 0.0)
+            first, middle = int(max(since + ahead, 1)), int(at + ahead) + 1
+            # Both reads begin at that time, so a timeout cuts off what matters least.
+            seconds = -1 if name in self.cluster.rest_urls else 300
+            before = scan(f"-r --since @{first} --until @{middle}", seconds, loops)
+            lines = self._run(name, f"{before} {scan(f'--since @{middle}', 200)} wait")
+            return events.parse(name, lines, ahead)
+
+        answers = self._on_all(read)
+        return sorted((event for each in answers.values() for event in each), key=lambda e: e.at)
+
+    def _corrected(self, promotion: Promotion) -> Promotion:
+        return promotion._replace(at=promotion.at - self.ahead.get(promotion.host, 0))
+
+    def _state(self, name: str) -> _State:
+        with gevent.Timeout(self._login_seconds, TimeoutError):
+            self._run(name, "export LC_ALL=C")  # also skips a banner
+        sent = time.time()
+        clock = float(self._run(name, "date +%s.%N")[0])
+        error = (time.time() - sent) / 2
+        state = _State((clock - sent - error, error))
+        if name not in self.cluster.rest_urls:
+            return state
+        # Both requests run at once, and print in turn.
+        curl = f"{PATRONI_CURL} --max-time 2 {self.cluster.rest_urls[name]}"
+        script = f'{curl}/patroni | {{ a=$({curl}/history); cat; printf "\\n%s\\n" "$a"; }}'
+        for line in self._run(name, f"{script}; {PROMOTIONS}"):
+            with suppress(ValueError):  # an answer that has timed out
+                if line.startswith("{"):
+                    state.member = json.loads(line)
+                elif line.startswith("["):
+                    state.recorded = promotions.of_history(json.loads(line))
+                else:
+                    state.logged.append(Promotion(float(line.partition(" ")[0]), name))
+        return state
+
+    def _run(self, name: str, script: str) -> list[str]:
+        shell, lines = self.shells[name], list[str]()
+        shell.stdin.write(f"{script}; echo; echo {END}\n".encode())
+        shell.stdin.flush()
+        for line in shell.stdout:
+            if (text := line.decode(errors="replace").rstrip()) == END:
+                return lines
+            lines.append(text)
+        raise ConnectionError(name)
+
+    def _on_all(self, action: Callable[[str], Any]) -> dict[str, Any]:
+        """Return the results by host, and give up the hosts without one."""
+        results = {}
+
+        def attempt(name: str) -> None:
+            with suppress(OSError), gevent.Timeout(ANSWER_SECONDS, TimeoutError):
+                results[name] = action(name)
+
+        gevent.joinall([gevent.spawn(attempt, name) for name in self.shells], raise_error=True)
+        for name in self.shells.keys() - results:
+            self.shells.pop(name).kill()
+        return results
