@@ -114,7 +114,7 @@ class Cluster(Settings):
     def password_roles(self) -> tuple[str, ...]:
         """Return the roles that have a password in the secrets file."""
         roles = self.postgresql.roles.items()
-        return tuple(name for name, role in roles if role.is_present and role.login)
+        return tuple(name for name, role in roles if role.has_secret)
 
     @property
     def databases(self) -> dict[str, Database]:

@@ -1,10 +1,13 @@
 """SQL statements, and the quoting of names and text in them."""
 
 import re
+from collections.abc import Iterable
 from typing import NamedTuple
 
 # Where statements run that concern no single database.
 SHARED = "postgres"
+# The names of what an import creates for itself begin with this.
+IMPORT_PREFIX = "pgha_import_"
 # For PGOPTIONS: parameters that a database has for applications must not apply to a deploy.
 OWN_SESSION = (
     "-c role=none -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0"
@@ -37,3 +40,7 @@ def name_of(name: str) -> str:
 def literal(text: str) -> str:
     quoted = text.replace("'", "''")
     return f"'{quoted}'"
+
+
+def array(texts: Iterable[str]) -> str:
+    return f"ARRAY[{', '.join(map(literal, texts))}]::text[]"

@@ -25,6 +25,12 @@ from pgha.sql import SHARED, Statement
 from pgha.systems import extensions
 from pgha.tasks import option
 
+# PostgreSQL cannot copy a template that has a session, and PgBouncer keeps one after its client has
+# left. template0 has none, but lacks what the administrator has added to template1.
+FREE_TEMPLATE = (
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'template1';"
+)
+
 changed_slots = per_run(dict[str, bool])
 """The replication slots that this run has created (True) or dropped (False)."""
 
@@ -86,8 +92,8 @@ def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
     for access in existing_objects.locked_out_owners(wanted, state):
         yield f'the new owner ends the access of {access} (to keep it, add the role to "connect")'
     if others := databases.undeclared(_wanted(node), state):  # with its slots, also in a restore
-        drop = '(to drop one, set it to {"state": "absent"})'
-        yield f"not in the settings, and kept: {', '.join(others)} {drop}"
+        advice = '(add one to manage it, or set it to {"state": "absent"} to drop it)'
+        yield f"not in the settings, and kept: {', '.join(others)} {advice}"
 
 
 def refuse_unsafe(node: Node, secrets: Secrets) -> None:
@@ -222,5 +228,7 @@ def _script(changes: list[Statement]) -> list[str]:
             # Extensions go to the first schema of search_path, which a database can change.
             lines += [f"\\connect {database}", *postgresql.LOG_NOTHING, "SET search_path = public;"]
             current = database
+        if sql.startswith("CREATE DATABASE"):
+            lines.append(FREE_TEMPLATE)
         lines.append(sql)
     return lines

@@ -19,7 +19,8 @@ from pgha.settings.databases import (
     absent,
     present,
 )
-from pgha.sql import SHARED, Statement, literal, name_of
+from pgha.settings.types import RoleName, accepts
+from pgha.sql import IMPORT_PREFIX, SHARED, Statement, literal, name_of
 from pgha.systems.extensions import split
 
 # Parameters whose values are lists of names.
@@ -102,11 +103,12 @@ def _drop_databases(wanted: Objects, state: ServerState) -> Iterator[Statement]:
 
 
 def undeclared(wanted: Objects, state: ServerState) -> list[str]:
-    """Return the roles and databases that exist but that the settings do not name.
+    """Return the roles and databases that exist and that the settings could name, and do not.
 
     Also replication slots, if a deploy has created them: they retain WAL.
     """
     roles = state["roles"].keys() - wanted.roles.keys() - RESERVED_ROLES
+    roles = {r for r in roles if accepts(RoleName, r) and not r.startswith(IMPORT_PREFIX)}
     databases = state["databases"].keys() - wanted.databases.keys() - RESERVED_DATABASES
     left_over = [
         f"replication slot {slot} in {name}"
@@ -173,7 +175,7 @@ def _databases(wanted: Objects, applied: Objects, state: ServerState) -> Iterato
             yield Statement(SHARED, f"CREATE {target} OWNER {name_of(database.owner)};")
         elif current["open"] and (old := current["owner"]) != database.owner:
             # First: if this fails because a table is in use, the next deploy tries again.
-            yield ownership.give(name, old, database.owner)
+            yield from ownership.give_database(name, old, database.owner)
             yield Statement(SHARED, f"ALTER {target} OWNER TO {name_of(database.owner)};")
             schemas = {n: database.owner if o == old else o for n, o in schemas.items()}
         if current is None or privileges.open_to_everyone(name) in state["grants"]:

@@ -22,6 +22,7 @@ def check(
         current, old = state["roles"].get(name), applied.roles.get(name)
         if current and role.login and not (old and old.is_present and old.login):
             _check_login(name, role, current)
+        if current and role.has_secret and not (old and old.has_secret):
             _check_password(name, current, passwords.get(name))
     for name, database in present(wanted.databases).items():
         if name in state["databases"]:
@@ -88,10 +89,13 @@ def _check_password(name: str, current: RoleState, password: str | None) -> None
         )
     ):
         return
+    problem, hint = "the secrets do not contain its password", f"Add `{name}: …` to"
+    if password is not None:
+        problem, hint = "the one in the secrets is not its current password", "Correct it in"
     raise ClusterError(
-        f"the role {name} exists, and the secrets do not contain its password",
-        f"Add `{name}: …` to the secrets file, under `roles:`. For a new password instead, first"
-        f" run `ALTER ROLE {name_of(name)} PASSWORD NULL` on the primary.",
+        f"the role {name} exists, and {problem}",
+        f'{hint} the secrets file, under `roles:`, or give the role "keep_password": True. For a'
+        f" new password, first run `ALTER ROLE {name_of(name)} PASSWORD NULL` on the primary.",
     )
 
 

@@ -42,7 +42,9 @@ def role_limits(cluster: Cluster, proxy: Host) -> dict[str, int]:
     """
     proxies, roles = cluster.of_both_sites("haproxy"), cluster.postgresql.roles
     later = len(proxies) - 1 - proxies.index(proxy)
-    limits = {name: roles[name].connection_limit for name in cluster.password_roles if fits(name)}
+    limits = {
+        n: r.connection_limit for n, r in roles.items() if r.is_present and r.login and fits(n)
+    }
     return {
         name: 0 if limit is None else max((limit + later) // len(proxies), 1)
         for name, limit in limits.items()

@@ -96,7 +96,10 @@ def text(secrets: Secrets, name: str | None = None) -> str:
         return header + yaml.dump(values, Dumper=_Dumper)
     values = {key: vars(secrets)[key] for key in NAMES} | dict(secrets.roles)
     if name not in values:
-        raise ClusterError(f"there is no secret {name!r}", f"Secrets are {', '.join(values)}.")
+        raise ClusterError(
+            f"there is no secret {name!r}",
+            f"Secrets are {', '.join(values)}. A role with keep_password has none.",
+        )
     return f"{values[name].rstrip()}\n"
 
 

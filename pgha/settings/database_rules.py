@@ -93,6 +93,13 @@ def _require_first(roles: Mapping[str, Role], databases: Mapping[str, Database])
             " database",
             "Put a database first whose owner can log in.",
         )
+    if roles[database.owner].keep_password:
+        raise ClusterError(
+            f"the health checks need the password of {database.owner} for {name}, the first"
+            " database",
+            'Put another database first, or remove "keep_password" and add the password to the'
+            " secrets file, under `roles:`.",
+        )
 
 
 def _roles_of(item: Role | Database) -> set[str]:

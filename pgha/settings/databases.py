@@ -48,7 +48,7 @@ class Item(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
-    state: Literal["present", "absent"] = Field("present", description="present or absent")
+    state: Literal["present", "absent"] = Field(default="present", description="present or absent")
 
     @property
     def is_present(self) -> bool:
@@ -59,13 +59,21 @@ T = TypeVar("T", bound=Item)
 
 
 class Role(Item):
-    """A role. If it can log in, its password is in the secrets file."""
+    """A role. If it can log in, its password is in the secrets file, unless it keeps its own."""
 
     login: bool = Field(default=True, strict=True, description="True or False")
     member_of: Names = ()
     connection_limit: Limit = None
     parameters: Parameters = {}
     replication: bool = Field(default=False, strict=True, description="True or False")
+    # The records of earlier releases lack this key, and must not look like other settings.
+    keep_password: bool = Field(
+        default=False, strict=True, description="True or False", exclude_if=lambda keep: not keep
+    )
+
+    @property
+    def has_secret(self) -> bool:
+        return self.is_present and self.login and not self.keep_password
 
 
 class Schema(Item):
@@ -106,7 +114,7 @@ class Database(Item):
     connection_limit: Limit = None
     parameters: Parameters = {}
     pool_mode: Literal["transaction", "session"] = Field(
-        "transaction", description="transaction or session"
+        default="transaction", description="transaction or session"
     )
 
     @property

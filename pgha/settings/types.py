@@ -4,9 +4,9 @@ A description completes the hint "Use …." that refuses an invalid value.
 """
 
 from enum import StrEnum
-from typing import Annotated, ClassVar
+from typing import Annotated, Any, ClassVar
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
 
 class Effect(StrEnum):
@@ -99,3 +99,12 @@ class Component(BaseModel):
             )
             for name, field in cls.model_fields.items()
         }
+
+
+def accepts(kind: Any, name: str) -> bool:
+    """Return whether the settings accept a name."""
+    try:
+        TypeAdapter(kind).validate_python(name)
+    except ValidationError:
+        return False
+    return True

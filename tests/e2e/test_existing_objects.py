@@ -54,6 +54,8 @@ def adopted(deployed: None) -> bed.Run:
     secrets = yaml.safe_load(file.read_text())
     secrets["roles"]["zabbix"] = PASSWORD
     file.write_text(yaml.safe_dump(secrets))
+    with bed.connect(bed.POOLED, dbname="template1") as connection:  # PgBouncer keeps its session
+        connection.execute("SELECT")
     return bed.deploy(*page(ROLES, DATABASES))
 
 

@@ -43,7 +43,7 @@ def refusal(existing: RoleState, applied: Objects = NOTHING, **settings: Any) ->
 
 def test_the_password_of_an_existing_role_is_not_replaced() -> None:
     other = stored(verifier("another-password"))
-    assert refusal(other) == "the role zabbix exists, and the secrets do not contain its password"
+    assert refusal(other).endswith("the one in the secrets is not its current password")
     assert refusal(stored(verifier(PASSWORD))) == ""
     md5 = hashlib.md5(f"{PASSWORD}zabbix".encode(), usedforsecurity=False).hexdigest()
     assert refusal(stored(f"md5{md5}")) == ""
@@ -54,6 +54,15 @@ def test_the_settings_own_a_role_after_its_first_deploy() -> None:
     other = stored(verifier("another-password"))
     assert refusal(other, applied=page({"zabbix": {}}, {})) == ""
     assert refusal(other, applied=page({"zabbix": {"login": False}}, {})) != ""
+
+
+def test_a_role_can_keep_a_password_that_the_secrets_lack() -> None:
+    other = stored(verifier("short"))
+    assert refusal(other, keep_password=True) == ""
+    assert refusal(other, applied=page({"zabbix": {"keep_password": True}}, {})) != ""
+    assert "keep_password" not in record.settings(cluster_with())["postgresql_roles"]["app"]
+    with pytest.raises(ClusterError, match="health checks need the password of app"):
+        cluster_with(postgresql_roles={"app": {"keep_password": True}})
 
 
 def test_a_group_does_not_become_a_login_unnoticed() -> None:

@@ -8,4 +8,5 @@ commands:
   stdin_has:
   - |-
     DROP DATABASE "app" WITH (FORCE);
+    SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'template1';
     CREATE DATABASE "main" OWNER "app";
