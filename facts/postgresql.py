@@ -223,6 +223,18 @@ WHERE probin IS NOT NULL AND name = 'PKGLIBDIR' AND (pg_stat_file(
 """
 
 
+class OutdatedExtensions(EachDatabase[str]):
+    """Return the extensions that ALTER EXTENSION can update to the version of their package."""
+
+    query = """
+SELECT to_json(format('%s %s in %s (to %s)', name, installed_version, current_database(),
+                      default_version))
+FROM pg_available_extensions WHERE CASE WHEN installed_version <> default_version THEN EXISTS (
+    SELECT FROM pg_extension_update_paths(name)
+    WHERE (source, target) = (installed_version, default_version) AND path IS NOT NULL) END
+"""
+
+
 class MissingDirectories(Fact[list[str]]):
     """Return those of some paths that are no directories on a host."""
 

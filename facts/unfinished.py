@@ -17,6 +17,19 @@ from pgha.sql import literal
 from pgha.tls import CA_FILE
 
 IMPORTS = "pgha_import.imports"
+# After each error, a subscription starts a new process. So one that has only just started
+# does not show that it works.
+_OPEN_IMPORTS = """
+WITH steady AS (SELECT pid FROM pg_stat_activity WHERE backend_start < now() - interval '3 s')
+SELECT json_build_array(database, NOT pg_is_in_recovery() AND CASE
+    WHEN (state->'is_switched')::bool THEN (state->'has_way_back')::bool AND NOT EXISTS (
+        SELECT FROM pg_replication_slots WHERE slot_name = state->>'name' AND active)
+    ELSE EXISTS (
+        SELECT FROM pg_stat_subscription JOIN pg_stat_subscription_stats USING (subid, subname)
+        WHERE subname = state->>'name' AND relid IS NULL
+        AND (pid IS NULL OR apply_error_count > 0 AND pid NOT IN (TABLE steady))) END)
+FROM {} WHERE state->>'cluster' = {}
+"""
 
 
 class Unfinished(Fact[Work | None]):
@@ -40,14 +53,17 @@ class Unfinished(Fact[Work | None]):
         )
 
 
-class OpenImports(Fact[list[str]]):
-    """Return the databases that are being imported; none if PostgreSQL does not answer."""
+class OpenImports(Fact[dict[str, bool]]):
+    """Return the databases that are being imported, and whether the replication of each is stuck.
 
-    default = list
+    Only the primary can tell that. There are none if PostgreSQL does not answer.
+    """
+
+    default = dict
 
     @override
     def command(self, cluster: str, port: int) -> StringCommand:
-        query = f"SELECT to_json(database) FROM {IMPORTS} WHERE state->>'cluster' = '{cluster}'"  # noqa: S608
+        query = " ".join(_OPEN_IMPORTS.format(IMPORTS, literal(cluster)).split())
         script = f"SELECT {literal(query)} WHERE to_regclass('{IMPORTS}') IS NOT NULL \\gexec"
         return StringCommand(
             f"cd / && printf '%s\\n' {shlex.quote(script)} | timeout 2 runuser -u postgres --"
@@ -55,5 +71,5 @@ class OpenImports(Fact[list[str]]):
         )
 
     @override
-    def process(self, output: list[str]) -> list[str]:
-        return [json.loads(line) for line in output]
+    def process(self, output: list[str]) -> dict[str, bool]:
+        return dict(map(json.loads, output))

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from facts.postgresql import MissingLibraries, ParameterValues, Values
+from facts.postgresql import MissingLibraries, OutdatedExtensions, ParameterValues, Values
 from facts.upgrades import SystemCollations
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.patroni.tablespaces import directories, missing
@@ -48,21 +48,35 @@ def parameters(cluster: Cluster, members: Mapping[str, Values]) -> CheckResult |
 
 
 def collect_extensions(node: Node, _: Secrets) -> object:
-    """Return the libraries that this member lacks, or NOTHING from a member that is down."""
+    """Return the missing libraries and outdated extensions; NOTHING from a member that is down."""
     files = read(MissingLibraries, **node.server)
-    return NOTHING if files is None else files
+    return NOTHING if files is None else (files, read(OutdatedExtensions, **node.server) or [])
 
 
-def extensions(_: Cluster, members: Mapping[str, Sequence[str]]) -> CheckResult | None:
+def extensions(
+    _: Cluster, members: Mapping[str, tuple[Sequence[str], Sequence[str]]]
+) -> CheckResult | None:
     """No member lacks a library of an extension: functions would fail after a failover.
 
-    Do: Install the extension's package on that host, or add it to `postgresql_packages` and deploy.
+    It warns if an extension is older than its package.
+    Do: Add the missing package to `postgresql_packages`, or the old extension to the `extensions`
+    of its database, and deploy.
     """
     if not members:
         return None
+    lacking = [
+        f"{n} does not have {', '.join(files)}" for n, (files, _) in members.items() if files
+    ]
+    outdated = sorted({name for _, names in members.values() for name in names})
+    if outdated and not lacking:
+        return CheckResult(
+            "warning", f"not updated: {some(outdated)}",
+            'Add each to the "extensions" of its database in postgresql_databases and deploy, or'
+            " run ALTER EXTENSION … UPDATE.",
+        )  # fmt: skip
     return result(
-        f"{', '.join(members)} have the libraries of all extensions",
-        [f"{name} does not have {', '.join(files)}" for name, files in members.items() if files],
+        f"the libraries of all extensions are on {', '.join(members)}",
+        lacking,
         "Install the same packages of extensions on every member: list them in"
         " postgresql_packages, and deploy.",
     )

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from facts.unfinished import Unfinished
+from facts.unfinished import OpenImports, Unfinished
 from operations.checks.result import NOTHING, CheckResult
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
@@ -12,15 +12,26 @@ from pgha.tasks import NONE, WAY_BACK
 
 
 def collect(node: Node, _: Secrets) -> object:
-    return read(Unfinished, data_dir=node.cluster.postgresql.data_dir) or NOTHING
+    cluster = node.cluster
+    work = read(Unfinished, data_dir=cluster.postgresql.data_dir)
+    imports = {}
+    if node.is_postgres:
+        imports = read(OpenImports, cluster=cluster.general.name, port=cluster.postgresql.port)
+    return (work, imports) if work else NOTHING
 
 
-def evaluate(_: Cluster, hosts: Mapping[str, states.Work]) -> CheckResult | None:
-    """No restore, upgrade, adoption or removal is unfinished. Otherwise, this check warns.
+def evaluate(
+    _: Cluster, hosts: Mapping[str, tuple[states.Work, Mapping[str, bool]]]
+) -> CheckResult | None:
+    """No restore, upgrade, import, adoption or removal is unfinished. Otherwise, this check warns.
 
     Do: Run the command in the hint. Until then, some other commands are refused: see
     docs/what-can-run-when.md.
     """
+    work = {name: work for name, (work, _) in hosts.items()}
+    # The primary's True sorts after the False of the replicas, and replaces it.
+    imports = dict(sorted(item for _, each in hosts.values() for item in each.items()))
     # The checks `patroni` and `ca` report these two.
-    found = [each for each in states.of_hosts(hosts) if each.state not in (WAY_BACK, NONE)]
+    found = [each for each in states.of_hosts(work) if each.state not in (WAY_BACK, NONE)]
+    found += states.of_imports(imports)
     return CheckResult("warning", found[0].problem, found[0].hint) if found else None

@@ -25,7 +25,7 @@ from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.procedures import states
 from pgha.procedures.states import Finding
-from pgha.safety import PatroniMember
+from pgha.safety import PatroniMember, leader
 from pgha.systems import platforms
 from pgha.tasks import ANY, OUTAGES, State, command
 
@@ -164,10 +164,13 @@ def _add_outages(found: Survey) -> None:
     # A host that was never deployed has no CA, so it could not query the others.
     sources = sorted(found.work, key=lambda name: not found.work[name].cas)
     source = next((name for name in sources if nodes[name].is_postgres), None)
-    imports = []
+    imports = {}
     if source:
         members, imports = (read(f, source, **given) for f, given in _member_requests())
         found.members = members or []
+        primary = leader(found.members)
+        if imports and primary and primary.name in nodes:  # only it can tell whether they are stuck
+            imports = read(OpenImports, primary.name, **_member_requests()[1][1]) or imports
     # These procedures pause Patroni themselves, and resume it.
     own = State.PAUSED if found.present & (State.UPGRADE | State.ADOPTION) else None
     if source or cluster.rest_urls.keys() & down.keys():

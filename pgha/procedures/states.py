@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from shlex import quote
 from typing import Any, NamedTuple
 
 from pgha.procedures.upgrade.major import UpgradeState
@@ -106,12 +107,23 @@ def of_upgrade(name: str, progress: UpgradeState) -> Finding | None:
     )  # fmt: skip
 
 
-def of_members(members: Sequence[PatroniMember], imports: Sequence[str]) -> Iterator[Finding]:
-    if imports:
+def of_imports(imports: Mapping[str, bool]) -> Iterator[Finding]:
+    """Yield one finding for all imports, from whether the replication of each is stuck."""
+    if stuck := [name for name in imports if imports[name]]:
         yield Finding(
-            State.IMPORT, f"the import of {listed(imports)} is open",
+            State.IMPORT,
+            f"the import of {listed(stuck)} is open and does not replicate, so WAL piles up",
+            f"`pgha import --status --database {quote(stuck[0])}` shows why.",
+        )
+    elif imports:
+        yield Finding(
+            State.IMPORT, f"the import of {listed([*imports])} is open",
             "`pgha import --status` shows how far it is, and `pgha import` continues it.",
         )  # fmt: skip
+
+
+def of_members(members: Sequence[PatroniMember], imports: Mapping[str, bool]) -> Iterator[Finding]:
+    yield from of_imports(imports)
     if any(member.is_paused for member in members):
         yield Finding(
             State.PAUSED, "Patroni is paused: no automatic failover",

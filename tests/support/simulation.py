@@ -122,8 +122,8 @@ class Simulation:
     def MemberFindings(self, _: str, **__: Any) -> None:
         return None
 
-    def OpenImports(self, _: str, **__: Any) -> list[str]:
-        return self.imports
+    def OpenImports(self, _: str, **__: Any) -> dict[str, bool]:
+        return dict.fromkeys(self.imports, False)
 
     def EtcdHasLeader(self, _: str, **__: Any) -> bool:
         return self.has_quorum
@@ -223,6 +223,9 @@ class Simulation:
 
     def OldestTransaction(self, _: str, **__: Any) -> None:
         return None
+
+    def OutdatedExtensions(self, _: str, **__: Any) -> list[str]:
+        return []
 
     def MissingLibraries(self, _: str, **__: Any) -> list[str]:
         return []
