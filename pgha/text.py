@@ -1,6 +1,7 @@
 """Lists, numbers and tables in words that people read."""
 
 import shutil
+import sys
 from collections.abc import Iterable, Sequence
 from textwrap import fill, wrap
 
@@ -22,6 +23,11 @@ def some(names: Iterable[str], most: int = 5) -> str:
     """Return the first names, and how many more there are."""
     shown = [name if name.isprintable() else repr(name) for name in names]
     return listed([*shown[:most], f"{len(shown) - most} more"] if shown[most:] else shown or [""])
+
+
+def every(names: Iterable[str]) -> str:
+    """Return all names, for a list that the user has to work through."""
+    return some(names, most=sys.maxsize)
 
 
 def count(number: int, noun: str) -> str:

@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from operations.procedures.importing import actions
+from operations.procedures.importing.move import State
 from pgha_cli.command_line import YES, command, enter, inventory, options, run
 
 HEADING = "Move in"
@@ -15,8 +16,10 @@ HEADING = "Move in"
 @command(HEADING, "import")
 @click.argument("source", required=False)
 @click.option("--database", metavar="NAME", help="Its name in the cluster; by default, the same.")
-@click.option("--preview", is_flag=True, help="Only list what cannot be copied.")
+@click.option("--preview", is_flag=True, help="Only try the schema, and list the obstacles.")
 @click.option("--dump", is_flag=True, help="Copy it at once with pg_dump, for a small database.")
+@click.option("--exclude-schema", metavar="NAME", multiple=True, help="Leave it out; repeatable.")
+@click.option("--exclude-extension", metavar="NAME", multiple=True, help="Likewise, an extension.")
 @click.option("--status", is_flag=True, help="Show the lag, and the tables that differ.")
 @click.option("--switch", is_flag=True, help="Stop writes at the source, and open the cluster.")
 @click.option("--no-way-back", is_flag=True, help="With --switch: send the source no changes.")
@@ -26,7 +29,7 @@ HEADING = "Move in"
 @YES
 def import_database(
     source: str | None, database: str | None, preview: bool, dump: bool, no_way_back: bool,
-    yes: bool, **steps: bool,
+    exclude_schema: tuple[str, ...], exclude_extension: tuple[str, ...], yes: bool, **steps: bool,
 ) -> None:  # fmt: skip
     """Move a database from another PostgreSQL into the cluster.
 
@@ -42,8 +45,8 @@ def import_database(
     chosen = [f"--{name}" for name, is_given in steps.items() if is_given]
     if len(chosen) + bool(source) > 1:
         raise click.UsageError(f"Give only one of {', '.join(['SOURCE'] * bool(source) + chosen)}.")
-    if (preview or dump) and not source:
-        raise click.UsageError("--preview and --dump need a SOURCE.")
+    if (preview or dump or exclude_schema or exclude_extension) and not source:
+        raise click.UsageError("--preview, --dump and --exclude-… need a SOURCE.")
     if no_way_back and not steps["switch"]:
         raise click.UsageError("--no-way-back belongs to --switch.")
     login = actions.login(source) if source else None
@@ -51,7 +54,9 @@ def import_database(
     try:
         primary = actions.primary_of(cluster)
         if login:
-            status = actions.begin(primary, login, database or login["dbname"], dump, preview)
+            new = State(cluster.general.name, database or login["dbname"], login, dump)
+            new.excluded_schemas, new.excluded_extensions = [*exclude_schema], [*exclude_extension]
+            status = actions.begin(primary, new, preview)
         elif steps["status"]:
             status = actions.show(primary, database)
         elif steps["switch"] or steps["back"]:

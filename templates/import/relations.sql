@@ -10,6 +10,16 @@ SELECT nspname AS schema, relname AS name, relkind AS kind, pg_get_userbyid(relo
     relreplident = 'f' OR key.indkey IS NOT NULL AS has_key,
     EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''
             AND (relreplident = 'f' OR attnum = ANY (key.indkey))) AS has_generated_column,
+    -- An index that could be the key.
+    (SELECT min(i.relname::text) FROM pg_index x JOIN pg_class i ON i.oid = x.indexrelid
+     WHERE x.indrelid = c.oid AND x.indisunique AND x.indimmediate AND x.indisvalid
+     AND x.indpred IS NULL AND x.indexprs IS NULL
+     AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (x.indkey)
+                     AND (NOT attnotnull OR attgenerated <> ''))) AS unique_index,
+    -- Without a key, a subscription finds a row by all its values, and these types have no equality.
+    relreplident = 'f' AND NOT EXISTS (SELECT FROM pg_index x WHERE x.indrelid = c.oid AND x.indisprimary)
+        AND EXISTS (SELECT FROM pg_attribute JOIN pg_type t ON atttypid IN (t.oid, typarray) WHERE attrelid = c.oid
+                    AND (typname IN ('json', 'jsonpath', 'xml') OR typcategory = 'G')) AS is_insert_only,
     -- Row-level security hides rows from this session.
     row_security_active(c.oid) AS is_filtered,
     relrowsecurity AND relforcerowsecurity AS forces_policies,
@@ -20,5 +30,6 @@ JOIN pg_namespace n ON n.oid = relnamespace
 LEFT JOIN pg_index key ON indrelid = c.oid AND indimmediate AND indisvalid
     AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
 WHERE relkind IN ('r', 'p', 'm', 'S') AND nspname !~ '^(pg_|information_schema$)'
+AND nspname <> ALL (:'excluded_schemas')
 AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')
 ORDER BY c.oid

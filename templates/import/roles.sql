@@ -6,6 +6,7 @@ WITH RECURSIVE needed (id) AS (
     AND (dbid = d.oid OR (classid, objid) = (d.tableoid, d.oid))
     UNION SELECT oid FROM pg_roles
     WHERE rolcanlogin AND NOT rolsuper AND has_database_privilege(oid, current_database(), 'CONNECT')
+    UNION SELECT oid FROM pg_roles WHERE rolname = ANY ({also})
     UNION SELECT roleid FROM pg_auth_members JOIN needed ON member = id
 )
 SELECT rolname AS name, rolcanlogin AS can_login, rolsuper AS is_superuser, rolreplication AS is_replication,

@@ -3,8 +3,10 @@
 The tests follow one import, in their order. PGHA_MEGABYTES is the size of the source.
 """
 
+import ast
 import json
 import os
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import quote
@@ -25,6 +27,8 @@ pytestmark = [pytest.mark.long, pytest.mark.usefixtures("source", "cluster")]
 MEGABYTES = os.environ.get("PGHA_MEGABYTES", "50")
 PASSWORD, SHOP_PASSWORD = "Source-Secret 'a\\b' @/:$x ü", "Known-to-the-shop-1"
 SOURCE = f"postgresql://admin@{bed.OUTSIDER.address}/shop"
+HOSTED = f"postgresql://provider:x@{bed.OUTSIDER.address}/hosted"
+EXCLUDED = ("--exclude-schema", "_Private", "--exclude-extension", "seg")
 START = f"""
 {APT} postgresql locales >/dev/null
 localedef -i en_US -f UTF-8 en_US.UTF-8
@@ -180,7 +184,7 @@ def test_a_copy_continues_after_each_step_and_follows_the_source() -> None:
             kill_after(step, "import", SOURCE, "-y")
         output = pgha("import")
         assert "200 of 200 tables are equal" in pgha("import", "--status")
-    assert '"shop": {"owner": "shop"}' in output
+    assert '"shop": {"owner": "shop", "extensions": ["citext"]}' in output
     assert "wal_level is not logical" in pgha("import", "--switch", "-y", status=1)
 
     secrets = yaml.safe_load(secrets_file(bed.NAME).read_text())
@@ -299,3 +303,64 @@ def test_a_finished_import_leaves_nothing_and_no_password() -> None:
     logs.append(bed.on("outsider", "cat /var/log/postgresql/*.log"))
     for secret in ("Source-Secret", b"Source-Secret".hex(), "password=''"):
         assert [line for log in logs for line in log.splitlines() if secret in line] == []
+
+
+def test_the_preview_tries_the_schema_of_a_provider_and_leaves_nothing() -> None:
+    bed.sql("outsider", Path(__file__).with_name("provider.sql").read_text())
+    at_source("ALTER ROLE provider PASSWORD 'x'", "hosted")
+    assert "has no schema _private" in pgha("import", HOSTED, "--exclude-schema=_private", status=1)
+    output = pgha("import", HOSTED, *EXCLUDED, "--preview", status=1)
+    assert "The cluster refuses the view authors in public" in output
+    printed = re.findall(r"ALTER (?:TABLE|FUNCTION) .*?;", output)
+    assert len(printed) == 2
+    at_source("".join(["DROP VIEW authors;", *printed]), "hosted")
+    output = pgha("import", HOSTED, *EXCLUDED, "--preview")
+    for text in (
+        "extension ltree", "event trigger watch", "pg_stat_statements_reset", "notes_author_fkey",
+        "pg_replication_origin_session_reset", "Nothing prevents this import",
+    ):  # fmt: skip
+        assert text in output
+    left = (
+        "SELECT to_regrole('web'), count(*) FROM pg_database WHERE datname ~ 'hosted|pgha_import'"
+    )
+    assert in_cluster(left, "postgres") == "|0"
+
+
+def test_the_settings_that_are_printed_for_a_provider_are_deployed() -> None:
+    output = pgha("import", HOSTED, *EXCLUDED, "-y")
+    roles, databases, _ = map(ast.literal_eval, re.findall(r"= (\{ .*?, })", output))
+    password = "SELECT rolpassword FROM pg_authid WHERE rolname = 'web'"
+    bed.deploy(*page(roles, databases), "--data", parameters(wal_level="logical"))
+    assert in_cluster(password, "hosted") == at_source(password, "hosted")
+    assert "1 of 1 table" in pgha("import", "--status")
+
+
+def test_other_definitions_and_privileges_of_a_provider_prevent_the_switch() -> None:
+    migration = """
+        ALTER TABLE notes ALTER state SET NOT NULL, ALTER stars SET DEFAULT 3, ADD tag varchar
+            CHECK (tag IN ('a', 'b'));
+        CREATE OR REPLACE VIEW best AS SELECT id FROM notes WHERE stars > 4;
+        REVOKE SELECT ON notes FROM web; GRANT UPDATE (stars) ON notes TO staff;
+        REVOKE staff FROM web;"""
+    at_source(f"{migration} UPDATE notes SET tag = 'a'", "hosted")
+    output = pgha("import", "--switch", "-y", status=1)
+    for text in (
+        "DEFAULT 3", "stars > 4", "Only in the cluster: SELECT on table public.notes for web",
+        "Only in the source: UPDATE (stars)", "the role web is a member of staff",
+    ):  # fmt: skip
+        assert text in output
+    assert "hosted is open and does not replicate" in pgha("status")
+    in_cluster(migration, "hosted")
+    pgha("import", "--switch", "-y")
+    pgha("import", "--finish", "-y")
+
+
+def test_the_owner_takes_the_place_of_postgres_at_a_provider() -> None:
+    migration = """
+        SET ROLE hosted; DROP STATISTICS together;
+        CREATE TABLE later AS SELECT addons.uuid_generate_v4();
+        CREATE FUNCTION hidden() RETURNS int RETURN 1;
+        SELECT has_table_privilege('web', 'later', 'SELECT'),
+            has_function_privilege('web', 'hidden()', 'EXECUTE'), rolconfig, (TABLE ranks)
+        FROM pg_roles WHERE rolname = 'hosted'"""
+    assert in_cluster(migration, "hosted") == 't|f|{"search_path=public, addons"}|1'

@@ -9,12 +9,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from psycopg.conninfo import conninfo_to_dict
 
+from operations.checks import postgresql, unfinished
 from operations.procedures.importing import address, locales, obstacles, roles, settings, switch
 from operations.procedures.importing.catalog import Locale, Relation, Role, Server
 from operations.procedures.importing.comparison import Result
 from operations.procedures.importing.obstacles import Survey
 from operations.procedures.importing.session import SessionError
 from pgha.errors import ClusterError
+from pgha.procedures.states import Work
 from tests.support.clusters import cluster_with
 from tests.support.home import Home
 
@@ -22,11 +24,12 @@ C_UTF8 = Locale(encoding="UTF8", provider="builtin", name="C.UTF-8", ctype="C.UT
 SERVER = Server(
     version=18, release="18.1", user="admin", in_recovery=False, is_encrypted=True,
     wal_level="logical", free_slots=10, free_senders=10, can_subscribe=True, can_receive_money=True,
-    can_read_passwords=True, available_extensions=["citext"], available_collations=["de_DE.utf8"],
+    available_extensions=["citext"], available_collations=["de_DE.utf8"],
     roles=["postgres", "app"], owner="shop", is_owner=True, size=100, locale=C_UTF8, connect=[],
     privileges=[], parameters=[], extensions=["citext"], extension_tables=[],
     collations=["de_DE.UTF-8"], large_objects=0, has_tablespaces=False, replication=[],
-    other_imports=[], event_triggers=[],
+    other_imports=[], event_triggers=[], foreign_event_triggers=[], unreadable_extensions=[],
+    unreadable_large_objects=0, free_workers=4,
 )  # fmt: skip
 ORDERS = Relation("public", "orders", owner="shop")
 
@@ -44,7 +47,9 @@ def role(name: str, *groups: str, **changes: Any) -> Role:
 
 
 def survey(table: Relation = ORDERS, is_dump: bool = False, **source: Any) -> Survey:
-    return Survey(server(**source), [table], [role("shop")], SERVER, C_UTF8, is_dump, "", 1000)
+    return Survey(
+        server(**source), [table], [role("shop")], SERVER, C_UTF8, is_dump, "", 1000, ["shop"]
+    )
 
 
 # --- connection strings -------------------------------------------------------------------------
@@ -124,9 +129,11 @@ def test_a_plain_source_has_no_obstacles() -> None:
             "LATIN1 cannot use the roles ü",
             True,
         ),
+        (survey(Relation("a b", "t", is_readable=False)), "--exclude-schema='a b'", True),
         (survey(in_recovery=True), "is a replica", False),
         (survey(wal_level="replica"), "wal_level = replica", False),
         (survey(free_slots=2), "3 free replication slots", False),
+        (replace(survey(), cluster=server(free_workers=1)), "too many subscriptions", False),
         (survey(is_owner=False), 'GRANT "shop" TO "admin"', False),
         (survey(replace(ORDERS, is_owned=False)), 'GRANT "shop" TO "admin"', False),
         (survey(replace(ORDERS, has_key=False)), "without a key: public.orders", False),
@@ -138,6 +145,31 @@ def test_each_obstacle_is_named(found: Survey, text: str, prevents_a_dump: bool)
     (refusal,) = obstacles.refusals(found)
     assert text in refusal
     assert [*obstacles.refusals(replace(found, is_dump=True))] == [refusal] * prevents_a_dump
+
+
+def test_a_dump_has_to_read_large_objects_and_the_rows_of_extensions() -> None:
+    found = survey(is_dump=True, unreadable_large_objects=2, unreadable_extensions=["pg_cron"])
+    objects, extension = obstacles.refusals(found)
+    assert "2 large objects" in objects
+    assert extension.endswith("--exclude-extension=pg_cron")
+
+
+def test_a_failed_copy_shows_its_first_error() -> None:
+    psql = 'psql:<stdin>:9: ERROR:  22P04: missing data\nCONTEXT:  COPY orders, line 2: "private"'
+    assert SessionError("", psql).message == "missing data (in the table orders)"
+    dump = "pg_dump: error: it has failed.\npg_dump: detail: server closed the connection"
+    assert (
+        SessionError("", f"{dump}\n{psql}").message == "it has failed. server closed the connection"
+    )
+
+
+def test_every_table_without_a_key_gets_its_statement() -> None:
+    tables = [Relation("public", f"t{n}", has_key=False) for n in range(9)]
+    assert "public.t7 and public.t8." in next(obstacles.of_tables(tables))
+    assert obstacles.keys([ORDERS, tables[0], replace(tables[1], unique_index="U")]) == [
+        'ALTER TABLE "public"."t0" REPLICA IDENTITY FULL;',
+        'ALTER TABLE "public"."t1" REPLICA IDENTITY USING INDEX "U";',
+    ]
 
 
 def test_a_way_back_that_would_stall_is_refused() -> None:
@@ -206,13 +238,30 @@ def test_parameters_are_copied_unless_they_would_harm_the_cluster() -> None:
     ]
 
 
-def test_the_settings_get_the_owner_and_the_roles_without_a_password() -> None:
-    found = [role("app"), role("web"), role("copied"), role("odd name"), role("postgres")]
-    copy = server(owner="postgres", extensions=["citext", "vector"])
-    assert settings.missing(cluster_with(), "shop", copy, found, ["copied"]) == {
-        "postgresql_roles": {"shop": {}, "web": {}},
-        "postgresql_databases": {"shop": {"owner": "shop", "extensions": ["vector"]}},
-    }
+def test_the_settings_get_all_roles_and_extensions() -> None:
+    passwords = {"app": True, "web": False, "copied": True, "odd name": False, "provider": False}
+    names = [*passwords, "staff", "postgres"]
+    found = [role(name, is_superuser=name == "provider") for name in names]
+    copy = server(owner="postgres", extensions=["citext", "vector"], roles=names)
+    entries = settings.missing(cluster_with(), "shop", copy, found, passwords, ["public", "addons"])
+    assert entries == {
+        "postgresql_roles": {
+            "shop": {"parameters": {"search_path": "public, addons"}}, "web": {},
+            "copied": {"keep_password": True}, "provider": {"keep_password": True},
+            "staff": {"login": False},
+        },
+        "postgresql_databases": {"shop": {"owner": "shop", "extensions": ["citext", "vector"]}},
+    }  # fmt: skip
+    file: dict[str, Any] = {}
+    exec(settings.statements(entries, ()), {}, file)  # noqa: S102
+    assert {*cluster_with(**file).password_roles} == {"app", "shop", "web"}
+
+
+def test_a_database_in_the_settings_keeps_them_and_gets_its_extensions() -> None:
+    app = {"owner": "app", "extensions": ["vector"], "pool_mode": "session"}
+    assert settings.missing(
+        cluster_with(postgresql_databases={"app": app}), "app", SERVER, [], {}
+    ) == {"postgresql_databases": {"app": {**app, "extensions": ["vector", "citext"]}}}
 
 
 def test_the_printed_settings_keep_those_that_exist() -> None:
@@ -232,3 +281,26 @@ def test_busy_tables_are_compared_again_and_others_as_time_allows() -> None:
 
     results = [result(60), result(2), result(1), result(3, is_equal=False)]
     assert [each.seconds for each in switch.within_time(results)] == [3, 1]
+
+
+# --- health checks ------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("primary", ["node1", "node2", ""])
+def test_a_check_warns_about_an_import_and_the_primary_says_if_it_is_stuck(primary: str) -> None:
+    hosts = {name: (Work(), {"shop": name == primary}) for name in ("node1", "node2")}
+    result = unfinished.evaluate(cluster_with(), hosts)
+    assert result is not None
+    assert (result.status, "does not replicate" in result.evidence) == ("warning", bool(primary))
+
+
+@pytest.mark.parametrize(
+    ("files", "outdated", "status"),
+    [([], [], "ok"), ([], ["citext 1.4"], "warning"), (["vector"], ["citext 1.4"], "failed")],
+)
+def test_a_check_names_outdated_extensions(
+    files: list[str], outdated: list[str], status: str
+) -> None:
+    result = postgresql.extensions(cluster_with(), {"node1": (files, outdated)})
+    assert result is not None
+    assert (result.status, "citext" in result.evidence) == (status, status == "warning")

@@ -36,26 +36,26 @@ def login(source: str) -> dict[str, str]:
     return values
 
 
-def begin(
-    primary: Primary,
-    source: dict[str, str],
-    database: str,
-    is_dump: bool,
-    preview: bool,
-) -> int:
+def begin(primary: Primary, new: State, preview: bool) -> int:
     """Start an import, or continue the same one."""
+    database = new.database
     primary.lock(database)
+    excludes = bool(new.excluded_schemas or new.excluded_extensions)
+    if excludes:
+        start.resolve_exclusions(Move(primary, new))
     state = primary.imports().get(database)
     if state is None:
-        move = Move(primary, State(primary.cluster.general.name, database, source, is_dump))
+        move = Move(primary, new)
         start.announce(move, preview)
         return 0 if preview else _copy(move)
-    if preview or (address.label(source), is_dump) != (address.label(state.source), state.is_dump):
+    kinds = {(address.label(each.source), each.is_dump) for each in (state, new)}
+    before, now = ((each.excluded_schemas, each.excluded_extensions) for each in (state, new))
+    if preview or len(kinds) > 1 or (excludes and before != now):
         raise ClusterError(
             f"{database} has an import from {address.label(state.source)} already",
             "`pgha import` continues it, and `pgha import --cancel` ends it.",
         )
-    state.source = source
+    state.source = new.source
     subscription.update_login(Move(primary, state))
     return resume(primary, database)
 

@@ -1,10 +1,26 @@
 """What a side contains. The queries are in templates/import, and need no superuser."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any, TypedDict
 
-from operations.procedures.importing.session import Session, query
-from pgha.sql import name_of
+from operations.procedures.importing.session import Session, SessionError, query
+from pgha.sql import array, name_of
+
+# The cluster accepts no MD5 passwords.
+VERIFIERS = (
+    "SELECT jsonb_object_agg(rolname, rolpassword) FROM pg_authid WHERE rolpassword ~ '^SCRAM'"
+)
+# Parts of extensions do not count, nor what PostgreSQL creates for another object.
+HAS_OBJECTS = """
+SELECT EXISTS (SELECT FROM (
+    SELECT tableoid, oid, relnamespace FROM pg_class WHERE relkind NOT IN ('i', 'I')
+    UNION ALL SELECT tableoid, oid, pronamespace FROM pg_proc
+    UNION ALL SELECT tableoid, oid, typnamespace FROM pg_type) AS objects (class, id, place)
+WHERE place::regnamespace::text !~ '^(pg_|pgha_import_|information_schema$)' AND NOT EXISTS (
+    SELECT FROM pg_depend WHERE (classid, objid, objsubid) = (class, id, 0)
+    AND deptype IN ('e', 'i')))
+"""
 
 
 @dataclass(frozen=True)
@@ -22,6 +38,8 @@ class Relation:
     is_readable: bool = True
     has_key: bool = True
     has_generated_column: bool = False
+    unique_index: str | None = None
+    is_insert_only: bool = False
     is_filtered: bool = False
     forces_policies: bool = False
     has_replica_trigger: bool = False
@@ -60,9 +78,9 @@ class Server(TypedDict):
     wal_level: str
     free_slots: int
     free_senders: int
+    free_workers: int
     can_subscribe: bool
     can_receive_money: bool
-    can_read_passwords: bool
     available_extensions: list[str]
     available_collations: list[str]
     roles: list[str]
@@ -77,7 +95,10 @@ class Server(TypedDict):
     extension_tables: list[str]
     collations: list[str]
     event_triggers: list[str]
+    foreign_event_triggers: list[str]
     large_objects: int
+    unreadable_large_objects: int
+    unreadable_extensions: list[str]
     has_tablespaces: bool
     replication: list[str]
     other_imports: list[str]
@@ -94,6 +115,22 @@ class Role(TypedDict):
     groups: list[dict[str, Any]]
 
 
+class Protected(TypedDict):
+    """An object, or the future ones of a role (`is_default`); privileges.sql has the fields.
+
+    + kind: TABLES, SEQUENCES or SCHEMA, if the settings can grant privileges on it
+    + owner: "" for a part of an extension
+    + privileges: each with its role first
+    """
+
+    name: str
+    schema: str
+    kind: str
+    is_default: bool
+    owner: str
+    privileges: list[tuple[str, str]]
+
+
 def relations(session: Session) -> list[Relation]:
     """Return the users' relations, in the order of their creation."""
     return [Relation(**row) for row in session.rows(query("relations"))]
@@ -108,10 +145,29 @@ def server(session: Session) -> Server:
     return row
 
 
-def roles(session: Session) -> list[Role]:
-    return session.rows(query("roles"))
+def roles(session: Session, also: Iterable[str] = ()) -> list[Role]:
+    return session.rows(query("roles").format(also=array(also)))
 
 
-def objects(session: Session) -> set[str]:
-    """Return a line for each table, column, index, function and other object of the users."""
-    return {row["line"] for row in session.rows(query("objects"))}
+def verifiers(session: Session) -> dict[str, str]:
+    """Return the passwords as the server stores them, or none if it does not reveal them."""
+    try:
+        return session.value(VERIFIERS) or {}
+    except SessionError as error:  # a managed service refuses this whatever the privileges say
+        if not error.code:
+            raise
+        return {}
+
+
+def privileges(session: Session) -> list[Protected]:
+    return session.rows(query("privileges"))
+
+
+def search_paths(session: Session) -> list[str]:
+    """Return an ALTER FUNCTION for each function that would probably fail in the cluster."""
+    return [row["statement"] for row in session.rows(query("search_paths"))]
+
+
+def has_objects(session: Session) -> bool:
+    """Return whether the users have a table, function or type in this database."""
+    return bool(session.value(HAS_OBJECTS))

@@ -2,12 +2,13 @@
 
 import json
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from operations.procedures.importing import catalog, replication
+from operations.procedures.importing import access, replication
 from operations.procedures.importing.catalog import Relation
-from operations.procedures.importing.move import Side
+from operations.procedures.importing.definitions import Schemas
+from operations.procedures.importing.move import Move, Side
 from operations.util.screen import step
 from pgha.sql import name_of
 from pgha.text import count, some
@@ -36,6 +37,13 @@ class Result:
     seconds: float
 
 
+def schemas(move: Move) -> tuple[Schemas, list[str]]:
+    """Return both schemas, and how they differ. Logical replication does not copy their changes."""
+    with step("compare the schemas"):
+        both = Schemas(move)
+        return both, [*both.differences(), *access.differences(move)]
+
+
 def checksum(table: Relation, as_utf8: bool = False) -> str:
     """Return the query for the number of rows and their checksum, whatever their order is."""
     columns = ", ".join(map(name_of, table.columns))
@@ -58,13 +66,6 @@ class Comparison:
         self._sessions = writer.session, follower.session
         encodings = {s.value("SELECT getdatabaseencoding()") for s in self._sessions}
         self._as_utf8 = len(encodings) > 1
-
-    def schemas(self) -> Iterator[str]:
-        """Yield what only one side has. Logical replication does not copy changes of the schema."""
-        first, second = map(catalog.objects, self._sessions)
-        for side, only in ((self.writer, first - second), (self.follower, second - first)):
-            if only:
-                yield f"Only in {side}: {some(sorted(only))}"
 
     def table(self, table: Relation, is_exact: bool = True) -> Result:
         """Compare a table as both sessions see it now."""

@@ -2,7 +2,7 @@
 
 import click
 
-from operations.procedures.importing import catalog, comparison, settings, start
+from operations.procedures.importing import catalog, comparison, schema, settings, start
 from operations.procedures.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
 from operations.procedures.importing.move import Move
 from operations.util.screen import show, step
@@ -14,14 +14,17 @@ def copy(move: Move) -> bool:
     """Copy and compare the database; return False if the source has changed meanwhile."""
     source = move.source.session
     server = catalog.server(source)
-    is_new = not (move.primary.has_database(move.state.database) and _is_restored(move))
+    is_new = not (
+        move.primary.has_database(move.state.database) and catalog.has_objects(move.copy.session)
+    )
     if is_new:
         start.create_database(move)
     # pg_dump and the comparison see the same rows, even if the source is in use.
     source.run(SNAPSHOT)
     if is_new:
         with step("copy the database"):
-            start.restore(move, f"--snapshot={source.value('SELECT pg_export_snapshot()')}")
+            schema.restore(move, source.value("SELECT pg_export_snapshot()"))
+    start.give_to_owner(move)
     with step("analyze"):
         move.copy.session.run("ANALYZE")
     tables = [
@@ -31,7 +34,7 @@ def copy(move: Move) -> bool:
     ]
     tables += [LARGE_OBJECTS] if server["large_objects"] else []
     both = Comparison(move.source, move.copy)
-    differences = [*both.schemas()]
+    differences = comparison.schemas(move)[1]
     results = [] if differences else both.tables(tables, is_live=False)
     source.run("COMMIT")
     if differences := differences or both.differences(results):
@@ -51,7 +54,3 @@ def copy(move: Move) -> bool:
         )
     settings.show_missing(move)
     return not changed
-
-
-def _is_restored(move: Move) -> bool:
-    return bool(catalog.objects(move.copy.session))

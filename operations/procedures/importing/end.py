@@ -2,7 +2,7 @@
 
 import click
 
-from operations.procedures.importing import fence, replication
+from operations.procedures.importing import fence, replication, schema
 from operations.procedures.importing.move import END_FORMER, Move
 from operations.procedures.importing.session import SessionError
 from operations.util.screen import confirm, step
@@ -94,4 +94,5 @@ def _forget(move: Move) -> None:
     name, session = move.state.name, move.primary.session
     if session.value(f"SELECT to_regrole('{name}')"):
         session.run(f"DROP OWNED BY {name}; DROP ROLE {name}")
+    session.run(schema.DROP_ABANDONED)
     move.primary.forget(move.state)

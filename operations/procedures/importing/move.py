@@ -4,6 +4,7 @@ import json
 import secrets
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
+from functools import cached_property
 
 from facts.unfinished import IMPORTS
 from operations.postgresql import LOG_NOTHING
@@ -11,9 +12,8 @@ from operations.procedures.importing import address
 from operations.procedures.importing.session import LOCK_TIMEOUT, Session, SessionError, Tools
 from pgha.cluster import SOCKET_DIR, Cluster
 from pgha.errors import ClusterError
-from pgha.sql import SHARED, literal
+from pgha.sql import IMPORT_PREFIX, SHARED, array, literal
 
-PREFIX = "pgha_import_"
 # In the database postgres, so that the state survives a failover together with the data.
 TABLE = IMPORTS
 CREATE_TABLE = f"""
@@ -46,17 +46,21 @@ class State:
     + is_switched: the cluster has the writes. Saving this value is what decides a switch.
     + has_way_back: after the switch, the source receives the changes
     + is_canceled: the copy is about to be dropped
+    + left_out: the entries of the source's schema that the copy does without
     """
 
     cluster: str
     database: str
     source: dict[str, str] = field(repr=False)
     is_dump: bool = False
-    name: str = field(default_factory=lambda: PREFIX + secrets.token_hex(4))
+    name: str = field(default_factory=lambda: IMPORT_PREFIX + secrets.token_hex(4))
     new_roles: list[str] = field(default_factory=list)
     is_switched: bool = False
     has_way_back: bool = False
     is_canceled: bool = False
+    excluded_schemas: list[str] = field(default_factory=list)
+    excluded_extensions: list[str] = field(default_factory=list)
+    left_out: list[str] = field(default_factory=list)
 
 
 class Side:
@@ -138,17 +142,29 @@ class Move:
 
     def __init__(self, primary: Primary, state: State, application: str = "") -> None:
         self.primary, self.state = primary, state
-        application = application or state.name
+        self.application = application = application or state.name
         self.password = state.source.get("password", "")
         self.login = {**address.without_password(state.source), "application_name": application}
         conninfo = address.conninfo(self.login, address.NO_TIMEOUTS)
+        excluded = (  # variables of psql, for the queries in templates/import
+            f"SELECT {array(state.excluded_schemas)} AS schemas,"
+            f" {array(state.excluded_extensions)} AS extensions \\gset excluded_\n"
+        )
         self.source = Side(
             state.source["dbname"], state.name,
-            lambda: Session(primary.tools, "the source", conninfo, self.password),
+            lambda: Session(primary.tools, "the source", conninfo, self.password, [excluded]),
         )  # fmt: skip
         self.copy = Side(
-            state.database, state.name, lambda: primary.connect(state.database, application)
+            state.database,
+            state.name,
+            lambda: primary.connect(state.database, application, excluded),
         )
+
+    @cached_property
+    def encoding(self) -> str:
+        """The encoding in which both schemas can be read."""
+        source = self.source.session.value("SELECT getdatabaseencoding()")
+        return "SQL_ASCII" if source == "SQL_ASCII" else "UTF8"
 
     @property
     def writer(self) -> Side:

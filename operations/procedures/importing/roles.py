@@ -82,6 +82,16 @@ def parameters(
         yield f"ALTER {target} SET {name_of(name)} = {values}", is_wanted
 
 
+def search_path_of_postgres(source: Server, heir: str) -> list[str]:
+    """Return the schemas for the role that takes the place of postgres, unless it has its own."""
+    paths = {
+        role: _items(setting.partition("=")[2])
+        for role, _, setting in sorted(source["parameters"], key=lambda each: each[1])
+        if setting.startswith("search_path=")
+    }
+    return [] if heir in paths else paths.get("postgres", [])
+
+
 def _items(value: str) -> list[str]:
     """Return the names in a list such as `"$user", public`."""
     items = re.findall(r'"((?:[^"]|"")*)"|([^\s,]+)', value)

@@ -25,6 +25,8 @@ SETUP = r"""
 \set VERBOSITY verbose
 \set SHOW_CONTEXT never
 \pset null null
+\set excluded_schemas {}
+\set excluded_extensions {}
 SET client_encoding = UTF8; SET standard_conforming_strings = on; SET client_min_messages = error;
 SET search_path = pg_catalog; SET default_transaction_read_only = off; SET row_security = off;
 SET default_transaction_isolation = 'read committed'; SET synchronous_commit = on; SET jit = off;
@@ -47,13 +49,17 @@ class SessionError(ClusterError):
     """A statement has failed, or the connection; `code` is the SQLSTATE, or "" without one."""
 
     def __init__(self, where: str, output: str) -> None:
-        error = re.search(r"\b[A-Z]+: +([0-9A-Z]{5}): (.*)(?:\nDETAIL: +(.*))?", output)
+        if output.startswith("pg_dump: error"):  # psql only reports that its input has ended
+            output = output.partition("\npsql:")[0].replace("\npg_dump: detail:", "", 1)
+        table = re.search(r"^(?:CONTEXT: +)?COPY (.+?), line \d", output, re.MULTILINE)
+        error = re.search(r"\b[A-Z]+: +(?!0[01])([0-9A-Z]{5}): (.*)(?:\nDETAIL: +(.*))?", output)
         hint = re.search(r"^HINT: +(.*)", output, re.MULTILINE)
         self.code = error[1] if error else ""
         # The other lines of an error quote the statement.
-        first = re.search(r"(?:error|FATAL|sudo): (.*)|(.*)\s*\Z", output)
+        first = re.search(r"(?:error|FATAL|sudo): (.*)", output) or re.search(r"(.*)\s*\Z", output)
         parts = error.groups()[1:] if error else first.groups() if first else ()
         self.message = " ".join(" ".join(filter(None, parts)).split())
+        self.message += f" (in the table {table[1]})" if table else ""
         super().__init__(
             f"{where}: {self.message or 'the connection was lost'}",
             f"{hint[1]} {AGAIN}" if hint else AGAIN,
@@ -78,13 +84,13 @@ class Tools:
         _write(process, password)
         return process
 
-    def run(self, where: str, script: str, password: str = "") -> str:
+    def run(self, where: str, script: str, password: str = "", stdin: str = "") -> str:
         """Return the output of a script; raises SessionError."""
         process = self.start(script, password)
-        output, errors = process.communicate()
+        output, errors = process.communicate(encoded(stdin))
         if process.returncode:
             raise SessionError(where, errors.decode(errors="replace"))
-        return output.decode(errors="replace")
+        return output.decode(errors="surrogateescape")
 
 
 class Session:
@@ -157,6 +163,11 @@ class Session:
             self._process.kill()
             self._process.wait()
         self._process, self._is_busy = None, False
+
+
+def encoded(text: str) -> bytes:
+    """Return the bytes that a script has printed, also those of SQL_ASCII that are no UTF-8."""
+    return text.encode(errors="surrogateescape")
 
 
 def _write(process: "subprocess.Popen[bytes]", line: str) -> None:

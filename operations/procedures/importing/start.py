@@ -2,33 +2,30 @@
 
 import re
 import shlex
+from collections.abc import Iterator, Mapping, Sequence
 
 import click
 
-from operations.procedures.importing import address, catalog, fence, locales, obstacles, roles
-from operations.procedures.importing.move import Move
+from operations.procedures.importing import (
+    address,
+    catalog,
+    fence,
+    locales,
+    obstacles,
+    roles,
+    trial,
+)
+from operations.procedures.importing.move import Move, Side, State
 from operations.procedures.importing.obstacles import Survey
 from operations.procedures.importing.session import SessionError
 from operations.util.screen import confirm, show, step
+from pgha.databases import ownership
 from pgha.errors import ClusterError
 from pgha.settings.databases import RESERVED_DATABASES, RESERVED_ROLES
 from pgha.sql import literal, name_of
-from pgha.text import count, size
+from pgha.text import count, every, size, some
 
 OLDEST = 12
-# The cluster accepts no MD5 passwords.
-VERIFIERS = (
-    "SELECT jsonb_object_agg(rolname, rolpassword) FROM pg_authid WHERE rolpassword ~ '^SCRAM'"
-)
-
-# Some releases, such as 17.12, keep pg_attver among the options of each column, and their pg_dump
-# leaves it out. Releases from before that, such as 18.6, dump it and then refuse it. The first line
-# skips the rows of tables.
-WITHOUT_ATTVER = r"""
-/ FROM stdin;$/,/^\\[.]$/b
-s/ SET \(pg_attver=[0-9]+\);$/ RESET (pg_attver);/
-/ SET \(.*\);$/s/pg_attver=[0-9]+, |, pg_attver=[0-9]+//
-"""
 
 
 def announce(move: Move, is_preview: bool) -> None:
@@ -42,21 +39,83 @@ def announce(move: Move, is_preview: bool) -> None:
         f" {count(len(tables), 'table')}, {count(len(survey.roles), 'role')},"
         f" {'with pg_dump' if state.is_dump else 'by logical replication'}"
     )
+    verdict = trial.Verdict({}, [])
+    if not any(obstacles.of_the_schema(survey)):
+        with step("try the schema"):
+            verdict = trial.run(move, survey)
+    show("Left out:", _left_out(state, verdict.left_out))
     if not state.is_dump:
         lost = obstacles.not_replicated(survey.source, survey.relations)
         show("Not copied, except with --dump:", lost)
     show("Take note:", obstacles.differences(survey))
-    refusals = [*obstacles.refusals(survey)]
+    refusals = [*obstacles.refusals(survey), *verdict.refusals]
     show("Change this first:", refusals)
+    if not state.is_dump:
+        _show_sql("For the tables without a key, run this at the source:", obstacles.keys(tables))
+    has_doubts = show_search_paths(move.source, "at the source")
     click.echo()
     if refusals:
         raise ClusterError("cannot import this database yet", "Nothing was changed. See the list.")
     if is_preview:
-        click.echo("Nothing prevents this import.")
+        click.echo(f"Nothing{' else' * has_doubts} prevents this import.")
         return
-    confirm("This reads the whole source, whose applications keep running")
+    confirm(
+        "The copy will lack later writes, so stop the applications of the source first"
+        if state.is_dump
+        else "This reads the whole source, whose applications keep running"
+    )
     state.new_roles = [r["name"] for r in survey.roles if r["name"] not in survey.cluster["roles"]]
+    state.left_out = [*verdict.left_out]
     move.primary.save(state)
+
+
+def _left_out(state: State, reasons: Mapping[str, str]) -> Iterator[str]:
+    excluded = [f"schema {name}" for name in state.excluded_schemas]
+    excluded += [f"extension {name}" for name in state.excluded_extensions]
+    if excluded:
+        yield f"Excluded: {every(excluded)}."
+    for reason in dict.fromkeys(reasons.values()):
+        yield f"Because {reason}: {every(name for name in reasons if reasons[name] == reason)}."
+
+
+def show_search_paths(side: Side, where: str) -> bool:
+    """Print how to correct the functions that need a search_path; return whether there are any."""
+    statements = catalog.search_paths(side.session)
+    heading = (
+        "These functions seem to use names without a schema. That fails in the indexes,"
+        f" constraints and\nmaterialized views of the copy. Run this {where}:"
+    )
+    _show_sql(heading, statements)
+    return bool(statements)
+
+
+def _show_sql(heading: str, statements: Sequence[str]) -> None:
+    if statements:
+        click.echo("\n    ".join([f"\n{heading}\n", *statements]))
+
+
+def resolve_exclusions(move: Move) -> None:
+    """Refuse names that the source lacks, and also exclude the extensions in excluded schemas."""
+    state, session = move.state, move.source.session
+    _require_source(move)
+    schemas = session.value("SELECT jsonb_agg(nspname) FROM pg_namespace WHERE nspname !~ '^pg_'")
+    places = session.value(
+        "SELECT jsonb_object_agg(extname, nspname) FROM pg_extension"
+        " JOIN pg_namespace n ON n.oid = extnamespace"
+    )
+    for kind, names, known in (
+        ("schema", state.excluded_schemas, schemas),
+        ("extension", state.excluded_extensions, places),
+    ):
+        if unknown := sorted({*names} - {*known}):
+            raise ClusterError(
+                f"the source has no {kind} {unknown[0]}",
+                f"Give --exclude-{kind} once for each name. It has {some(sorted(known), 30)}.",
+            )
+    inside = [name for name, place in places.items() if place in state.excluded_schemas]
+    state.excluded_schemas = sorted({*state.excluded_schemas})
+    state.excluded_extensions = sorted({*state.excluded_extensions, *inside})
+    session.close()
 
 
 def _survey(move: Move) -> Survey:
@@ -69,7 +128,7 @@ def _survey(move: Move) -> Survey:
         )
     _require_source(move)
     exists = primary.has_database(state.database)
-    if exists and catalog.objects(move.copy.session):
+    if exists and catalog.has_objects(move.copy.session):
         raise ClusterError(
             f"the cluster has a database {state.database} already, which is not empty",
             "Give the copy another name with --database, or drop that database.",
@@ -87,6 +146,7 @@ def _survey(move: Move) -> Survey:
         is_dump=state.is_dump,
         replication_error="" if state.is_dump else _replication_error(move),
         free_bytes=int(free),
+        passwords=[*catalog.verifiers(move.source.session)],
     )
 
 
@@ -124,14 +184,16 @@ def create_database(move: Move) -> None:
     state, session = move.state, move.primary.session
     with step("create roles and database") as progress:
         source, needed = catalog.server(move.source.session), catalog.roles(move.source.session)
-        verifiers = move.source.session.value(VERIFIERS) if source["can_read_passwords"] else None
+        verifiers = catalog.verifiers(move.source.session)
         existing = catalog.server(session)["roles"]
-        session.run_secret(";".join(["SELECT", *roles.create(needed, existing, verifiers or {})]))
+        session.run_secret(";".join(["SELECT", *roles.create(needed, existing, verifiers)]))
         database = name_of(state.database)
+        owner = name_of("postgres" if source["owner"] in RESERVED_ROLES else source["owner"])
         if not move.primary.has_database(state.database):
-            owner = "postgres" if source["owner"] in RESERVED_ROLES else source["owner"]
             options = locales.options(locales.nearest(source["locale"]))
-            session.run(f"CREATE DATABASE {database} OWNER {name_of(owner)} {options}")
+            session.run(f"CREATE DATABASE {database} OWNER {owner} {options}")
+        elif catalog.server(move.copy.session)["owner"] == "postgres":  # it was created by hand
+            session.run(f"ALTER DATABASE {database} OWNER TO {owner}")
         session.run(";".join(roles.privileges(state.database, source, needed)))
         if not state.is_dump:  # deploys still have to work in it
             exempt = f"ALTER ROLE postgres IN DATABASE {database}"
@@ -157,28 +219,17 @@ def _error_of(move: Move, statement: str) -> str:
     return ""
 
 
-def restore(move: Move, *options: str) -> None:
-    """Pipe pg_dump into the copy. It is one transaction, so an interruption leaves nothing.
+def heir_of_postgres(move: Move) -> str:
+    """Return the owner of the copy if it takes the place of postgres, or else ""."""
+    old, new = (catalog.server(side.session)["owner"] for side in (move.source, move.copy))
+    return new if old in RESERVED_ROLES and new != "postgres" else ""
 
-    + options: of pg_dump
-    """
-    # A deploy may have created schemas, which the dump would fail to create again. They are empty.
-    schemas = move.source.session.value("SELECT jsonb_agg(nspname) FROM pg_namespace")
-    move.copy.session.run(
-        "SELECT format('DROP SCHEMA %I', nspname) FROM pg_namespace WHERE oid >= 16384"
-        f" AND nspname IN ({', '.join(map(literal, schemas))}) AND nspname !~ '^(pg_|public$)'"
-        " \\gexec\n"
-    )
-    tools = move.primary.tools
-    dump = tools.command(
-        "pg_dump", "-w", "--format=custom", "--compress=0", "--no-tablespaces", "--no-publications",
-        "--no-subscriptions", "--no-security-labels", *options, "-d", address.conninfo(move.login),
-    )  # fmt: skip
-    conninfo = move.primary.conninfo(move.state.database, move.state.name)
-    # pg_restore writes the COMMIT only if the dump is complete.
-    script = tools.command("pg_restore", "--single-transaction", "--file=-")
-    load = tools.command(
-        "psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=verbose", "-d", conninfo
-    )
-    pipeline = f"{dump} | {script} | sed -E {shlex.quote(WITHOUT_ATTVER)} | {load} >/dev/null"
-    tools.run("could not copy the source", pipeline, move.password)
+
+def give_to_owner(move: Move) -> None:
+    """Do for a copy that has its owner already what a deploy does for a new owner."""
+    database, session = move.state.database, move.copy.session
+    if owner := heir_of_postgres(move):
+        session.run("".join(s.sql for s in ownership.give_database(database, "postgres", owner)))
+        if path := roles.search_path_of_postgres(catalog.server(move.source.session), owner):
+            target = f"ROLE {name_of(owner)} IN DATABASE {name_of(database)}"
+            session.run(f"ALTER {target} SET search_path = {', '.join(map(literal, path))}")

@@ -64,14 +64,13 @@ def _show_replication(move: Move) -> bool:
         _line("errors", "see the log of the source")
     elif error := subscription.last_error(move):
         _line("error", error)
-    for difference in Comparison(writer, follower).schemas():
-        _line("schema", difference)
+    show("The schemas differ:", comparison.schemas(move)[1])
     return False
 
 
 def _show_comparison(move: Move) -> bool:
     both = Comparison(move.writer, move.follower)
-    if differences := [*both.schemas()]:
+    if differences := comparison.schemas(move)[1]:
         show("The schemas differ:", differences)
         return False
     results = both.tables(catalog.replicated_tables(move.writer.session), is_live=True)

@@ -12,6 +12,7 @@ from operations.procedures.importing import (
     catalog,
     fence,
     replication,
+    schema,
     settings,
     start,
     switch,
@@ -32,10 +33,11 @@ def copy(move: Move) -> None:
     """Do what is missing, and wait until all tables are copied. New tables are added."""
     source, cluster = move.source, move.copy
     exists = move.primary.has_database(cluster.database)
-    if not (move.state.is_switched or (exists and replication.is_subscribed(cluster))):
+    is_new = not (move.state.is_switched or (exists and replication.is_subscribed(cluster)))
+    if is_new:
         _subscribe(move, exists)
     switch.settle(move)
-    if move.is_replicating:
+    if move.is_replicating and not is_new:
         switch.require_same_schemas(move)
         fence.install(move.follower)
         replication.publish(move.writer)
@@ -58,10 +60,11 @@ def copy(move: Move) -> None:
 
 def _subscribe(move: Move, exists: bool) -> None:
     source, cluster = move.source, move.copy
-    if not (exists and catalog.objects(cluster.session)):
+    if not (exists and catalog.has_objects(cluster.session)):
         start.create_database(move)
         with step("copy the schema"):
-            start.restore(move, "--schema-only")
+            schema.restore(move)
+    start.give_to_owner(move)
     with step("subscribe") as progress:
         fence.install(cluster)
         fence.close(cluster)
@@ -83,7 +86,7 @@ def update_login(move: Move) -> None:
 
 def _wait_until_copied(move: Move) -> None:
     cluster = move.copy
-    expected = size(catalog.server(move.source.session)["size"])
+    expected = catalog.server(move.source.session)["size"]
     errors_query = (
         "SELECT apply_error_count + coalesce(to_jsonb(s) ->> 'sync_error_count', to_jsonb(s) ->>"
         " 'sync_table_error_count')::int FROM pg_stat_subscription_stats s"
@@ -93,14 +96,16 @@ def _wait_until_copied(move: Move) -> None:
         errors, last = cluster.session.value(errors_query), -1
         while True:
             copied, tables = replication.copied_tables(cluster)
-            used = size(cluster.session.value("SELECT pg_database_size(current_database())"))
-            progress.detail = f"{copied} of {tables} tables, {used} of about {expected}"
+            used = cluster.session.value("SELECT pg_database_size(current_database())")
+            goal = f" of about {size(expected)}" if used < expected and copied < tables else ""
+            progress.detail = f"{copied} of {tables} tables, {size(used)}{goal}"
             if copied == tables:
                 return
             now = cluster.session.value(errors_query)
             if copied > last:
                 errors, last = now, copied
             elif now - errors >= MOST_ERRORS:
+                start.show_search_paths(move.copy, "on both sides")
                 raise ClusterError(
                     f"the subscription fails: {last_error(move) or 'see `pgha logs`'}",
                     "It keeps trying. Remove the cause, and run `pgha import` again. Or end the"

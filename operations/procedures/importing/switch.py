@@ -12,22 +12,26 @@ import click
 import gevent
 
 from operations.procedures.importing import (
+    access,
     address,
     catalog,
     comparison,
     fence,
     obstacles,
     replication,
+    start,
 )
 from operations.procedures.importing.comparison import Comparison, Result
+from operations.procedures.importing.definitions import Schemas
 from operations.procedures.importing.move import END_FORMER, Move, Side
 from operations.procedures.importing.session import SessionError
 from operations.util.screen import confirm, show, step
+from pgha.databases import ownership
 from pgha.errors import ClusterError
 from pgha.secrets.scram import verifier
 from pgha.settings.databases import RESERVED_ROLES
 from pgha.sql import literal, name_of
-from pgha.text import count, some
+from pgha.text import count, every, some
 
 # While writes are stopped: the time for comparing tables again, and the limit for everything.
 COMPARE_SECONDS, STOPPED_SECONDS = 5, 60
@@ -52,7 +56,7 @@ def switch(move: Move, way_back: bool) -> None:
     + way_back: the old side receives the changes afterwards
     """
     old, new = move.writer, move.follower
-    _require_complete(move)
+    schemas = _require_complete(move)
     server = catalog.server(old.session)
     if way_back and new is move.copy:
         obstacles.require_way_back(server, catalog.server(new.session))
@@ -64,7 +68,7 @@ def switch(move: Move, way_back: bool) -> None:
     try:
         results = _prepare(move, both, way_back)
         stopped = time.monotonic()
-        again = _stop_and_verify(move, both, results, way_back)
+        again = _stop_and_verify(move, both, schemas, results, way_back)
     except BaseException:
         _undo(move)
         raise
@@ -87,33 +91,44 @@ def switch(move: Move, way_back: bool) -> None:
     )
 
 
-def _require_complete(move: Move) -> None:
+def _require_complete(move: Move) -> Schemas:
     copied, tables = replication.copied_tables(move.follower)
     if copied < tables or not replication.is_subscribed(move.follower):
         raise ClusterError("the copy is not complete yet", "Run `pgha import` to wait for it.")
-    require_same_schemas(move)
+    schemas = require_same_schemas(move)
     if tables < len(catalog.replicated_tables(move.writer.session)):
         raise ClusterError("new tables are not replicated yet", "Run `pgha import` to add them.")
+    return schemas
 
 
-def require_same_schemas(move: Move) -> None:
-    if differences := [*Comparison(move.writer, move.follower).schemas()]:
+def require_same_schemas(move: Move) -> Schemas:
+    schemas, differences = comparison.schemas(move)
+    if differences:
         show("Differences:", differences)
         raise ClusterError(
             "the schemas of both sides differ",
             'See "Change the schema during an import" in docs/moving-in.md.',
         )
+    return schemas
+
+
+def _require_unchanged(move: Move, schemas: Schemas) -> None:
+    if Schemas(move).definitions != schemas.definitions or any(access.differences(move)):
+        raise ClusterError(
+            "a schema or a privilege has changed during the switch",
+            "Run the same command again, which shows the differences.",
+        )
 
 
 def _without_password(move: Move) -> Iterator[str]:
-    missing = move.primary.session.value(
-        "SELECT jsonb_agg(rolname ORDER BY rolname) FROM pg_authid"
-        " WHERE rolcanlogin AND rolpassword IS NULL"
+    ready = move.primary.session.value(
+        "SELECT jsonb_agg(rolname) FROM pg_authid WHERE rolpassword IS NOT NULL"
     )
-    used = {role["name"] for role in catalog.roles(move.source.session) if not role["is_superuser"]}
-    missing = [name for name in missing or () if name in used and name not in RESERVED_ROLES]
+    roles = catalog.roles(move.source.session)
+    used = {role["name"] for role in roles if role["can_login"] and not role["is_superuser"]}
+    missing = sorted(used - {*ready} - RESERVED_ROLES)
     if missing and not move.state.is_switched:
-        yield f"{some(missing)}: no password yet. Add them to postgresql_roles, and deploy."
+        yield f"{every(missing)}: no password yet. Add them to postgresql_roles, and deploy."
 
 
 def _prepare(move: Move, both: Comparison, way_back: bool) -> list[Result]:
@@ -126,6 +141,8 @@ def _prepare(move: Move, both: Comparison, way_back: bool) -> list[Result]:
                 _subscribe_the_source(move)
             else:
                 replication.subscribe(old, move.state.source, copies=False)
+    if new is move.copy and (owner := start.heir_of_postgres(move)):  # for migrations since then
+        new.session.run(ownership.give(new.database, "postgres", owner).sql)
     with step("add triggers"):
         fence.install(old)
     _catch_up(old, new)
@@ -193,7 +210,9 @@ def _require_equal(both: Comparison, results: Sequence[Result]) -> None:
         )
 
 
-def _stop_and_verify(move: Move, both: Comparison, results: list[Result], way_back: bool) -> int:
+def _stop_and_verify(
+    move: Move, both: Comparison, schemas: Schemas, results: list[Result], way_back: bool
+) -> int:
     """Close the writer, and complete the follower. Returns how many tables were compared again."""
     old, new = move.writer, move.follower
     too_long = ClusterError(
@@ -205,7 +224,7 @@ def _stop_and_verify(move: Move, both: Comparison, results: list[Result], way_ba
             fence.close(old)
         _catch_up(old, new)
         with step("compare again") as progress:
-            _require_complete(move)
+            _require_unchanged(move, schemas)
             again = [both.table(result.table) for result in within_time(results)]
             progress.detail = count(len(again), "table")
         _require_equal(both, again)
@@ -252,10 +271,24 @@ def refresh_views(old: Side, new: Side) -> None:
     if views:
         with step("refresh materialized views"):
             for view in views:
-                new.session.run(
-                    f"BEGIN; SET LOCAL row_security = on; SET LOCAL search_path = DEFAULT;"
-                    f" REFRESH MATERIALIZED VIEW {view}; ANALYZE {view}; COMMIT"
-                )
+                _refresh(new, view)
+
+
+def _refresh(side: Side, view: str) -> None:
+    try:
+        side.session.run(
+            f"BEGIN; SET LOCAL row_security = on; SET LOCAL search_path = DEFAULT;"
+            f" REFRESH MATERIALIZED VIEW {view}; ANALYZE {view}; COMMIT"
+        )
+    except SessionError as error:
+        if not error.code:
+            raise
+        start.show_search_paths(side, "on both sides")
+        raise ClusterError(
+            f"could not refresh the materialized view {view} in {error.problem}",
+            "Since PostgreSQL 17, its functions have to name schemas, or need ALTER FUNCTION … SET"
+            " search_path. Correct the cause on both sides, and run the same command again.",
+        ) from None
 
 
 def _undo(move: Move) -> None:
