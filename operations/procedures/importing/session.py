@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import IO, Any, cast
 
-from facts import USUAL
+from facts import MARK, USUAL
 from operations import sessions
 from pgha import PROJECT
 from pgha.errors import ClusterError
@@ -86,11 +86,12 @@ class Tools:
 
     def run(self, where: str, script: str, password: str = "", stdin: str = "") -> str:
         """Return the output of a script; raises SessionError."""
-        process = self.start(script, password)
+        process = self.start(f"echo {MARK}; {script}", password)
         output, errors = process.communicate(encoded(stdin))
         if process.returncode:
             raise SessionError(where, errors.decode(errors="replace"))
-        return output.decode(errors="surrogateescape")
+        # A banner of the login shell may come first.
+        return output.decode(errors="surrogateescape").partition(f"{MARK}\n")[2]
 
 
 class Session:
