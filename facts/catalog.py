@@ -39,3 +39,13 @@ class CatalogRows(EachDatabase[list[Any]]):
         UNION ALL SELECT json_build_array({SCHEMAS}, db, oid::int8, nspname) FROM pg_namespace, this
         UNION ALL SELECT json_build_array({DATABASES}, 0, oid::int8, datname) FROM pg_database
     """  # noqa: S608  # only constants
+
+
+class KeyedTables(EachDatabase[list[str]]):
+    """Return the database, schema and name of each table with a primary key."""
+
+    query = """
+        SELECT json_build_array(current_database(), nspname, relname) FROM pg_index
+        JOIN pg_class c ON c.oid = indrelid JOIN pg_namespace n ON n.oid = relnamespace
+        WHERE indisprimary AND indrelid >= 16384
+    """

@@ -89,6 +89,9 @@ class Commands(click.Group):
     def invoke(self, ctx: click.Context) -> Any:
         try:
             return super().invoke(ctx)
+        except KeyboardInterrupt:
+            click.echo("interrupted\n    HINT: Run the same command again.", err=True)
+            sys.exit(130)
         except (ClusterError, PyinfraError) as error:
             raise click.ClickException(manual.with_commands(str(error))) from None
 

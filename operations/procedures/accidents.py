@@ -14,9 +14,10 @@ from typing import Any
 
 import click
 
-from facts.catalog import CatalogRows, ControlFile
+from facts.catalog import CatalogRows, ControlFile, KeyedTables
+from facts.each_database import EachDatabase
 from facts.patroni import PatroniStatus
-from operations import preflight, sessions
+from operations import preflight, run, sessions
 from operations.pgbackrest.restore_test import RESTORE_TEST_CONFIG
 from operations.procedures.importing.session import Tools
 from operations.procedures.put_back.streams import output_of
@@ -65,7 +66,7 @@ class Question:
 def show(cluster: Cluster, question: Question, is_json: bool) -> None:
     node = sessions.member(cluster.repository.name)
     # The catalog comes first: each change that it contains has to be in the WAL, too.
-    catalog, notes = _catalog(cluster), archive_now(node)
+    catalog, notes = _from_replica(CatalogRows), archive_now(node)
     if not catalog:
         notes.append("no member answers, so some tables have only the number of their file")
     backups, archive = read_repository(own_repository(cluster, MAIN), Target("latest"))
@@ -99,14 +100,14 @@ def _select(result: dict[str, Any], question: Question) -> list[Accident]:
     return [each for each in result["accidents"] if accidents.concerns(each, tables, database)]
 
 
-def _catalog(cluster: Cluster) -> list[list[Any]]:
-    """Return the catalogs of a replica. Only without one, this reads the primary's."""
-    survey = preflight.survey()
+def _from_replica(fact: type[EachDatabase[list[Any]]]) -> list[list[Any]]:
+    """Return rows of the catalogs. Only without a replica, this reads the primary's."""
+    cluster, survey = run.cluster(), preflight.survey()
     first = next((name for name, node in survey.nodes.items() if node.is_postgres), None)
     members = read(PatroniStatus, first, urls=cluster.rest_urls) if first else None
     for member in sorted(members or [], key=lambda member: member.is_leader):
         node = survey.nodes.get(member.name) if member.is_healthy else None
-        if node and (rows := read(CatalogRows, node.name, **node.server)):
+        if node and (rows := read(fact, node.name, **node.server)):
             return rows
     return []
 
@@ -158,4 +159,5 @@ def _print(listed: list[Accident], history: Sequence[pitr.HistoryEntry], asked: 
         lines[room:] = [f"  and {older}: name a table, add --until, or add `| less`"]
     newest = [each for each in listed if each["stop"] == listed[0]["stop"]]
     click.echo("\n".join(["", f"{count(len(listed), 'accident')} {period}", *lines]))
-    click.echo(f"\nTo undo the newest one:\n  {asked.program} {accidents.undo(newest, history)}")
+    undo = accidents.undo(newest, history, lambda: _from_replica(KeyedTables))
+    click.echo(f"\nTo undo the newest one:\n  {asked.program} {undo}")

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.databases import page
 from tests.e2e.support.upgrading import pgha
 
 pytestmark = pytest.mark.long
@@ -28,6 +29,7 @@ def accident(statements: str, database: str = "shop") -> str:
     """Run a transaction, and return the option for the moment before it."""
     sql(statements.replace(";", "\\;"), database)
     output = pgha("accidents", "--json", "--database=shop")
+    assert "Warning" not in output
     listed = json.JSONDecoder().raw_decode(output, output.index("{"))[0]["accidents"]
     return f"--before={listed[0]['transaction']}"
 
@@ -128,3 +130,12 @@ def test_a_dropped_database_returns(before: Counter[str]) -> None:
     assert sql(f"SHOW work_mem; {limit}").split() == ["7MB", "9"]
     assert "it exists" in restore(moment, "--put-back", status=1)
     assert dump(re.findall(r"loaded as (\w+)", restore(moment, "--load"))[0]) == before
+
+
+def test_a_database_with_pg_cron_is_loaded_without_it(cluster: None) -> None:
+    bed.deploy(*page({"app": {}}, {"app": {"extensions": ["pg_cron"]}}))
+    sql("CREATE TABLE mails AS SELECT 7; CREATE VIEW jobs AS TABLE cron.job", "app")
+    output = restore("--database=app", "--at=latest", "--load")
+    assert "Left out: - pg_cron and its jobs" in output
+    assert "view public.jobs, which needs pg_cron" in output
+    assert sql("TABLE mails", re.findall(r"loaded as (\w+)", output)[0]) == "7"

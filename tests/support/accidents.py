@@ -57,6 +57,7 @@ FIRST: list[Step] = [
 ]
 SECOND: list[Step] = [
     ("ALTER TABLE moved SET SCHEMA attic; ALTER SCHEMA attic RENAME TO cellar",),
+    ("VACUUM FREEZE",),
     ("DROP TABLE rewritten", "DROP TABLE public.rewritten 70"),
     ("TRUNCATE visits", "TRUNCATE public.visits 100"),
     ("TRUNCATE events_high", "TRUNCATE public.events_high 60"),

@@ -149,8 +149,9 @@ def _require_loadable(cluster: Cluster, database: str, tables: tuple[str, ...]) 
     if owner not in cluster.password_roles:
         raise ClusterError(
             f"cannot load tables into {database}: postgresql_databases has no database of that"
-            " name whose owner can log in",
-            f"Leave {option('load')} out, and load the dump with pg_restore.",
+            " name whose owner has a password in the secrets",
+            f"Leave {option('load')} out for a dump. `pgha restore-table` with --put-back, or with"
+            " --load and no table, needs no password.",
         )
 
 

@@ -75,10 +75,13 @@ class Pages:
 
     def apply(self, record: Record) -> Change | None:
         """Apply a record for a file of a catalog; raises LookupError if a row is unknown."""
-        first, last = record.blocks[0], record.blocks[-1]
+        # A record may also change the table's visibility map.
+        if not (blocks := [block for block in record.blocks if not block.fork]):
+            return None
+        first, last = blocks[0], blocks[-1]
         catalog, pages = self.files[first.file[1]], self._pages[first.file]
-        for block in record.blocks:
-            if block.image and not block.fork:
+        for block in blocks:
+            if block.image:
                 page = self._decompress(record, block) if block.is_compressed else block.page
                 pages[block.number] = records.rows_of(page)
         if record.kind not in (INSERT, DELETE, UPDATE, HOT_UPDATE, INPLACE):

@@ -15,7 +15,8 @@ KEPT_PER_TABLE = 500
 MOVE = -1  # an UPDATE that moves a row to another partition
 GROWTH = {INSERT: 1, DELETE: -1, MOVE: -1, UPDATE: 0}
 DROPS = {TABLES: "DROP TABLE", SCHEMAS: "DROP SCHEMA", DATABASES: "DROP DATABASE"}
-PUBLIC = 2200
+PUBLIC = 2200  # the OID of that schema
+END = 1 << 64  # after every LSN
 
 
 class Accident(TypedDict):
@@ -23,7 +24,8 @@ class Accident(TypedDict):
 
     + stop: the LSN before which recovery has to stop
     + name: [schema, table], [schema], or [] for a database
-    + other_names: of its partitions and parents, and the one that it has today
+    + name_today: empty if it was dropped
+    + other_names: of its partitions and parents
     + rows: None if unknown
     """
 
@@ -33,6 +35,7 @@ class Accident(TypedDict):
     action: str
     database: str
     name: list[str]
+    name_today: list[str]
     other_names: list[list[str]]
     rows: int | None
     is_estimate: bool
@@ -230,12 +233,11 @@ class Findings:
         rows = sum(filter(None, counts))
         database = key if key.catalog == DATABASES else Key(DATABASES, 0, key.database)
         other_names = [self._name(other, commit.lsn) for other in sorted(others - {key})]
-        if self._history.current.get(key):
-            other_names.append(self._name(key, 1 << 64))
         return Accident(
             xid=commit.xid, time=commit.time, stop=commit.stop, action=losses[0].action,
             database=self._name(database, commit.lsn)[0],
             name=[] if key == database else self._name(key, commit.lsn), other_names=other_names,
+            name_today=self._name(key, END) if self._history.current.get(key) else [],
             rows=None if None in counts and not rows else rows,
             is_estimate=not all(loss.rows or loss.size.is_exact for loss in losses),
         )  # fmt: skip

@@ -1,7 +1,7 @@
 """The list of accidents: its period, its lines, and the command that undoes one."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from itertools import groupby
 from shlex import join
@@ -45,7 +45,7 @@ def local(time: float) -> str:
 
 
 def concerns(accident: Accident, tables: Sequence[str], database: str | None) -> bool:
-    known = [accident["name"], *accident["other_names"]]
+    known = [accident["name"], accident["name_today"], *accident["other_names"]]
     return (database or accident["database"]).strip().lower() == accident["database"].lower() and (
         not tables or any(names.matches(text, name) for text in tables for name in known)
     )
@@ -88,13 +88,21 @@ def lines(accidents: Sequence[Accident], history: Sequence[HistoryEntry]) -> lis
     return table(rows)
 
 
-def undo(parts: Sequence[Accident], history: Sequence[HistoryEntry]) -> str:
-    """Return pgha's arguments for the accidents of one transaction. Drops come before lost rows."""
+def undo(
+    parts: Sequence[Accident], history: Sequence[HistoryEntry], keyed: Callable[[], list[list[str]]]
+) -> str:
+    """Return pgha's arguments for the accidents of one transaction. Drops come before lost rows.
+
+    + keyed: returns the live tables with a primary key, as database, schema and name
+    """
+    database = parts[0]["database"]
     drops = [each for each in parts if each["action"].startswith("DROP")]
+    live = [] if drops else keyed()
+    by_rows = all([database, *each["name_today"]] in live for each in parts)
     schemas = [each["name"] for each in drops if each["action"] == "DROP SCHEMA"]
     tables = [f"{names.written(schema)}.{names.ALL}" for schema in schemas]
     others = (each["name"] for each in drops or parts if each["name"][:1] not in ([], *schemas))
     tables += dict.fromkeys(map(names.written, others))
-    options = ["--database", parts[0]["database"], "--before", id_of(parts[0], history)]
-    way = "--put-back" if drops else "--lost-rows"
+    options = ["--database", database, "--before", id_of(parts[0], history)]
+    way = "--lost-rows" if by_rows else "--put-back"
     return printable(join(["restore-table", *tables, *options, way]))

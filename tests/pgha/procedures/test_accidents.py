@@ -31,7 +31,7 @@ TABLES = [
 def accident(action: str, *name: str) -> Accident:
     return Accident(
         xid=7341, time=NOW, stop=0x3E54DA8, action=action, database="my shop", name=[*name],
-        other_names=[], rows=5, is_estimate=False,
+        name_today=["new", "name"], other_names=[], rows=5, is_estimate=False,
     )  # fmt: skip
 
 
@@ -89,9 +89,15 @@ def test_the_search_reads_the_segments_that_recovery_would() -> None:
     assert pitr.segments_of(ARCHIVE, HISTORY) == expected
 
 
+def test_only_a_table_with_a_key_gets_the_command_for_rows() -> None:
+    parts = [accident("TRUNCATE", "old", "name")]
+    assert "--lost-rows" in accidents.undo(parts, HISTORY, lambda: [["my shop", "new", "name"]])
+    assert "--put-back" in accidents.undo(parts, HISTORY, lambda: [["other", "new", "name"]])
+
+
 def test_the_command_for_a_schema_has_all_its_tables() -> None:
     parts = [accident("DROP SCHEMA", "s"), *(accident("DROP TABLE", s, "A b") for s in "st")]
-    assert shlex.split(accidents.undo(parts, HISTORY)) == [
+    assert shlex.split(accidents.undo(parts, HISTORY, list)) == [
         "restore-table", "s.*", 't."A b"', "--database", "my shop", "--before", "7341-2-3E54DA8",
         "--put-back",
     ]  # fmt: skip
