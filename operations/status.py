@@ -19,14 +19,16 @@ from operations.util.run_state import per_run
 from operations.util.screen import operation_name
 from pgha.agents.findings.model import Report
 from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
 from pgha.procedures.states import Finding
+from pgha.safety import PatroniMember
 from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
 from pgha.sites import site_report
 from pgha.tasks import State
-from pgha.text import count, table, wrapped
+from pgha.text import count, listed, table, wrapped
 from pgha.wal import format_size
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
@@ -61,8 +63,17 @@ def print_status(node: Node, after_deploy: bool = False, findings: Sequence[Find
         unknown = ["", "This run includes no database host, so the cluster's status is unknown."]
         is_last = after_deploy and not run.options().leaving  # a removal continues after its deploy
         changes = ["", *changes_table(_changes()), *_next_step()] if is_last else []
-        lines = _lines(node, findings) if members else [*unknown, *_unusual(node, findings)]
+        needed = _deployed_members(members) if is_last else set()
+        reported = _read_members(cluster, needed) if members else []
+        lines = (
+            _lines(node, reported, findings) if members else [*unknown, *_unusual(node, findings)]
+        )
         run.report("\n".join([*lines, *changes]))
+        if lost := _unreachable(reported, needed):
+            raise ClusterError(
+                f"the deploy has made its changes, but Patroni on {listed(lost)} is unreachable",
+                "Look at `journalctl -u patroni` and at the load there, then deploy again.",
+            )
     host.noop("the status follows at the end")
 
 
@@ -72,6 +83,23 @@ def print_note(text: str) -> None:
     if state.is_executing and run.first_of(inventory):
         run.report(f"\n{text}")
     host.noop("this only prints a text")
+
+
+def _deployed_members(members: Sequence[Host]) -> set[str]:
+    """Return the members of this run that must answer now. Single phases also repair outages."""
+    return {member.name for member in members if run.includes_phase("patroni")} - run.absent
+
+
+def _read_members(cluster: Cluster, needed: set[str]) -> list[PatroniMember]:
+    """Return the members. A busy one may miss a request, so those in `needed` get a second one."""
+    reported = read(PatroniStatus, fresh=run.task().locks, urls=cluster.rest_urls) or []
+    if _unreachable(reported, needed):
+        return read(PatroniStatus, fresh=True, urls=cluster.rest_urls) or []
+    return reported
+
+
+def _unreachable(reported: Sequence[PatroniMember], needed: set[str]) -> list[str]:
+    return sorted(needed - {member.name for member in reported if member.state != "unreachable"})
 
 
 def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
@@ -91,13 +119,13 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
     return lines
 
 
-def _lines(node: Node, findings: Sequence[Finding]) -> list[str]:
+def _lines(node: Node, reported: Sequence[PatroniMember], findings: Sequence[Finding]) -> list[str]:
     cluster = node.cluster
     return [
         "",
         f"Cluster {cluster.general.name}",
         "",
-        *_members(node, findings),
+        *_members(cluster, reported, findings),
         *_unusual(node, findings),
         *_sites(cluster),
         "",
@@ -169,10 +197,10 @@ def changes_table(changes: Mapping[str, Sequence[str]], is_preview: bool = False
     ]
 
 
-def _members(node: Node, findings: Sequence[Finding]) -> list[str]:
+def _members(
+    cluster: Cluster, reported: Sequence[PatroniMember], findings: Sequence[Finding]
+) -> list[str]:
     """Return a table in the terms of `patronictl list`."""
-    cluster = node.cluster
-    reported = read(PatroniStatus, fresh=run.task().locks, urls=cluster.rest_urls) or []
     members = {member.name: member for member in reported}
     kept = [each.host for each in findings if each.state is State.WAY_BACK]
     rows = [("Member", "Host", "Role", "State", "TL", "Lag")]
