@@ -54,16 +54,17 @@ def send_signal(signal: str, *processes: str) -> Step:
 
 
 def nft(rules: str) -> str:
-    """Return a command that loads nftables rules through firewalld's own Python library.
+    """Return a command that loads nftables rules.
 
-    Hosts have that library, but not always the `nft` command.
+    Hosts of version 0.2 may lack the program, but have firewalld's Python library.
     """
     script = (
         "import json, sys, nftables;"
         " status, _, error = nftables.Nftables().cmd(sys.stdin.read());"
         " sys.exit(error if status else 0)"
     )
-    return f"python3 -c {json.dumps(script)} <<'END'\n{rules}\nEND"
+    load = f"if command -v nft >/dev/null; then nft -f -; else python3 -c {json.dumps(script)}; fi"
+    return f"{load} <<'END'\n{rules}\nEND"
 
 
 def isolate(

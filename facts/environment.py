@@ -9,13 +9,8 @@ from typing_extensions import override
 
 from facts import Fact
 
-# Services that load firewall rules of their own. ufw has one, too, but it runs even without rules.
-FIREWALLS = ("nftables", "iptables", "netfilter-persistent", "shorewall", "ferm")
 SCRIPT = """
 readlink -m {paths} | sed 's/^/path /'
-! grep -qs '^ENABLED=yes' /etc/ufw/ufw.conf || echo firewall ufw
-systemctl list-units --plain --no-legend --state=active {firewalls} \
-  | sed -n 's/^\\([^ ]*\\)[.]service .*/firewall \\1/p'
 for target in {targets}; do ip -4 -o route get "$target"; done \
   | sed -n 's/^\\([0-9.]*\\) .* src \\([0-9.]*\\).*/source \\1 \\2/p'
 if unshare --mount --propagation unchanged true 2>/dev/null && ! unshare --mount true 2>/dev/null
@@ -43,7 +38,6 @@ class Environment(TypedDict):
     """The setup of a host.
 
     + paths: where the directories are, with all symbolic links followed
-    + firewalls: those that are active, except for firewalld
     + sources: by target, the address that connections to it come from
     + can_mount: whether systemd can give a service its own view of the file system
     + sshd: for logins of postgres, the options that `sshd -T` prints
@@ -53,7 +47,6 @@ class Environment(TypedDict):
     """
 
     paths: list[str]
-    firewalls: list[str]
     sources: dict[str, str]
     can_mount: bool
     sshd: dict[str, list[str]]
@@ -83,7 +76,6 @@ class HostEnvironment(Fact[Environment | None]):
         script = SCRIPT + (LOGIN if peer else "") + "echo end"
         values = {
             "paths": shlex.join(paths),
-            "firewalls": " ".join(f"{name}.service" for name in FIREWALLS),
             "address": address,
             "targets": shlex.join(targets),
             "port": port,
@@ -96,7 +88,6 @@ class HostEnvironment(Fact[Environment | None]):
     def process(self, output: list[str]) -> Environment:
         environment = Environment(
             paths=[],
-            firewalls=[],
             sources={},
             can_mount=True,
             sshd={},
@@ -108,8 +99,6 @@ class HostEnvironment(Fact[Environment | None]):
             kind, *words = line.split()
             if kind == "path":
                 environment["paths"].append(words[0])
-            elif kind == "firewall":
-                environment["firewalls"].append(words[0])
             elif kind == "source":
                 environment["sources"][words[0]] = words[1]
             elif kind == "mounts":

@@ -74,7 +74,7 @@ class HostOrigins(Fact[Origins | None]):
                     is_system=int(number) < FIRST_PERSON, is_kept=comment == KEPT_USER
                 )
             elif kind == "logged":
-                origins["logged"] += rest.split()
+                origins["logged"] += [word for word in rest.split() if word[0] != "-"]
             elif kind == "enabled":
                 origins["enabled"].append(rest)
         return origins

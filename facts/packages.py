@@ -1,7 +1,8 @@
 """Installed packages and held versions."""
 
 import re
-from typing import Literal
+import shlex
+from typing import Literal, NamedTuple
 
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
@@ -57,21 +58,60 @@ class AvailablePackages(Fact[dict[str, str]]):
         return {name: version for name, version in pairs if version != "(none)"}
 
 
-class AptRemovals(Fact[list[str]]):
-    """Return the installed packages that apt would remove to install others."""
+class Transaction(NamedTuple):
+    """The names of the packages that an installation changes."""
 
-    default = list
+    added: list[str]
+    upgraded: list[str]
+    removed: list[str]
+
+
+# Downloads the package lists to a temporary directory, so the host stays as it is. It may lack
+# PGDG's key, and nothing is installed from these lists.
+APT_PREVIEW = """
+own=$(mktemp -d) && trap 'rm -rf "$own"' EXIT && chmod 755 "$own" && cd "$own" || exit
+cp -a /var/lib/apt/lists /etc/apt/sources.list .
+[ -z "$pgdg" ] || grep -qsE "^[^#]*[[:space:]]${pgdg##* }" sources.list \\
+    /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources ||
+  printf '\\ndeb [trusted=yes] %s main\\n' "$pgdg" >>sources.list
+echo "Dir::State::Lists $own/lists; Dir::Etc::SourceList $own/sources.list; Dir::Cache $own;
+#clear APT::Update;" >apt.conf
+options="-c $own/apt.conf"
+apt-get $options -qq -o Acquire::Languages=none -o Acquire::Retries=0 update >/dev/null
+"""
+# "Inst libpq5 [17.6-1] (18.6-3 …)" has the installed version in brackets.
+APT_EFFECTS = """
+apt-get $options -s install --no-install-recommends "$@" | awk '$1 == "Remv" { print "removed", $2 }
+  $1 == "Inst" { print ($3 ~ /^[[]/ ? "upgraded" : "added"), $2 }'
+"""
+
+
+class SideEffects(Fact[Transaction]):
+    """Return what an installation with apt would do; nothing if it would fail.
+
+    + is_preview: apt's package lists may be outdated, and must stay so
+    + pgdg: for such a preview, the URL and suite of a repository that the host is going to get
+    """
+
+    @staticmethod
+    @override
+    def default() -> Transaction:
+        return Transaction([], [], [])
 
     @override
-    def command(self, names: list[str]) -> StringCommand:
+    def command(self, names: list[str], is_preview: bool = False, pgdg: str = "") -> StringCommand:
+        script = APT_PREVIEW * is_preview + APT_EFFECTS
         return StringCommand(
-            "LC_ALL=C apt-get -s install --no-install-recommends", *map(QuoteString, names),
-            "2>/dev/null | awk '$1 == \"Remv\" { print $2 }'",
-        )  # fmt: skip
+            f"exec 2>/dev/null; export LC_ALL=C; options=; pgdg={shlex.quote(pgdg)};"
+            f" set -- {shlex.join(names)}{script.rstrip()}"
+        )
 
     @override
-    def process(self, output: list[str]) -> list[str]:
-        return output
+    def process(self, output: list[str]) -> Transaction:
+        found = self.default()
+        for kind, name in map(str.split, output):
+            getattr(found, kind).append(name)
+        return found
 
 
 class PackageUpdates(Fact[list[Update] | None]):

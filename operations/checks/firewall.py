@@ -104,8 +104,8 @@ def evaluate(cluster: Cluster, connections: Connections) -> CheckResult:
     evidence = f"{len(forbidden)} forbidden connections to ports {ports} rejected, "
     evidence += f"{len(allowed)} allowed ones accepted"
     hint = (
-        "A firewalld zone may open the port: see `firewall-cmd --list-all-zones` on the target."
-        f" {command('deploy')} restores the policy pgha, and starts firewalld."
+        f"{command('deploy')} restores the cluster's rules."
+        ' See "The firewall blocks a connection" in docs/troubleshooting.md.'
     )
     return result(evidence, problems, hint)
 

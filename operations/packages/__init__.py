@@ -10,7 +10,7 @@ from pyinfra.api.exceptions import ConnectError
 from facts.packages import AvailablePackages, HeldPackages, InstalledPackages
 from facts.together import Request
 from operations import Commands, operation, record
-from operations.packages import apt, diversions, dnf, footprint
+from operations.packages import apt, diversions, dnf, footprint, side_effects
 from operations.util.reading import read
 from pgha import metrics
 from pgha.cluster import Node
@@ -46,6 +46,14 @@ def deploy(node: Node) -> None:
         hold(node=node, names=names)
     if node.is_postgres:
         require_same_pgbackrest(node=node)
+
+
+def plan(node: Node) -> None:
+    """Find out what `deploy` would do to the packages that this host has (ClusterError)."""
+    installed = versions(node, node.name)
+    missing = [name for name in needed(node) if name not in installed]
+    if missing and node.platform.is_debian:
+        side_effects.plan(node, [*missing, *footprint.missing_tools(node)])
 
 
 def needed(node: Node) -> list[str]:
@@ -88,7 +96,7 @@ def supports(node: Node, feature: Feature) -> bool:
 
 @operation("Install packages")
 def install(node: Node, names: list[str]) -> Commands:
-    """Install missing packages; installed ones keep their version."""
+    """Install missing packages. Others keep their version, unless these need a newer one."""
     fact, arguments = request(node)
     installed = read(fact, **arguments)
     missing = [name for name in names if name not in installed]
@@ -102,11 +110,13 @@ def install(node: Node, names: list[str]) -> Commands:
         return
     if state.is_executing:
         _refuse_unavailable(node, missing)
+        if node.platform.is_debian:
+            side_effects.check(node, missing)
     yield from tool.install(missing, OR_HINT)
 
 
 def _refuse_unavailable(node: Node, missing: list[str]) -> None:
-    """Refuse (ClusterError) to install anything if a package is too old, unknown or conflicts."""
+    """Refuse (ClusterError) to install anything if a package is too old or unknown."""
     platform = node.platform
     available = read(AvailablePackages, family=platform.family, names=missing)
     refuse_old(node.name, platform, available)
@@ -124,8 +134,6 @@ def _refuse_unavailable(node: Node, missing: list[str]) -> None:
             f"the package repositories of {node.name} do not have {', '.join(unknown)}",
             "Correct packages_source, or the names in postgresql_packages.",
         )
-    if platform.is_debian:
-        apt.refuse_removals(node.name, missing)
 
 
 @operation("Hold package versions")

@@ -4,14 +4,12 @@ import re
 
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.packages import AptRemovals, AptSources
+from facts.packages import AptSources
 from operations import Commands
 from operations.util import files
 from operations.util.files import File
 from operations.util.reading import read
 from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.text import listed
 
 # Waits up to ten minutes for another apt, such as a new host's first daily update. apt itself waits
 # only for dpkg's lock, not for the locks of its package lists and its cache.
@@ -37,8 +35,6 @@ MASKED = {
     # It starts if /etc/patroni/config.yml exists, as on a host whose data directory is adopted.
     # Without a complete configuration, that fails.
     "patroni": "patroni.service",
-    # It would open port 22 only, and sshd may use another one.
-    "firewalld": "firewalld.service",
 }
 PGDG_SOURCES = "/etc/apt/sources.list.d/pgha-pgdg.sources"
 PGDG_KEYRING = "/usr/share/postgresql-common/pgdg/apt.postgresql.org.asc"
@@ -62,16 +58,6 @@ def install(names: list[str], or_hint: str) -> Commands:
     yield StringCommand(f"{APT} {INSTALL}", *packages, or_hint)
 
 
-def refuse_removals(name: str, packages: list[str]) -> None:
-    """Refuse (ClusterError) an installation that conflicts with what a host has."""
-    if removed := read(AptRemovals, names=packages):
-        raise ClusterError(
-            f"cannot install the cluster's packages on {name}: apt would remove {listed(removed)}",
-            f"If the host can do without, run `sudo apt-get remove {' '.join(removed)}` there."
-            ' See "A package conflicts" in docs/troubleshooting.md.',
-        )
-
-
 def _add_pgdg(node: Node) -> Commands:
     """Add PGDG's repository, unless the host has it or a mirror of it already.
 
@@ -81,7 +67,9 @@ def _add_pgdg(node: Node) -> Commands:
     if {*read(AptSources, suite=suite)} - {PGDG_SOURCES}:
         return
     # The distribution's own, signed postgresql-common contains PGDG's key.
-    yield StringCommand(f"{APT} apt update && {INSTALL} postgresql-common ca-certificates")
+    yield StringCommand(
+        f"{APT} apt update && {INSTALL} postgresql-common ca-certificates --no-upgrade"
+    )
     url = node.cluster.packages.pgdg_apt_url
     content = files.render("system/pgdg.sources.j2", url=url, suite=suite, keyring=PGDG_KEYRING)
     yield from files.write([File(PGDG_SOURCES, content)])

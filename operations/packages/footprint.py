@@ -28,7 +28,7 @@ OVERWRITTEN = {
     "postgresql-common": apt.NO_MAIN_CLUSTER.path,
 }
 # Packages whose unit may serve another purpose. Patroni's would find no data after a removal.
-SERVICES = ("firewalld", "haproxy", "keepalived", "pgbouncer", "prometheus", "node_exporter")
+SERVICES = ("haproxy", "keepalived", "pgbouncer", "prometheus", "node_exporter")
 
 
 @operation("Record what the host had before")
@@ -50,9 +50,8 @@ def note(node: Node, names: list[str], missing: list[str], is_leaving: bool = Fa
     elif known is None:
         yield from _copy_originals([*names, "locales", "postgresql-common"])
         known = _of_new_host(node, origins)
-    if missing and (tools := _tools(node)):
-        present = read(InstalledPackages, family=node.platform.family, names=tools)
-        missing = [*missing, *_missing(tools, present)]
+    if missing:
+        missing = [*missing, *missing_tools(node)]
     if is_leaving and known.found:  # packages_source may have changed since the first deploy
         missing = [*missing, *_missing(_tools(node), known.found)]
     known = replace(known, packages=sorted({*known.packages, *missing}))
@@ -66,6 +65,13 @@ def guess(node: Node, names: list[str], origins: Origins) -> Footprint:
     """Return the footprint of a host whose first deploy has not written one."""
     system = [name for name, account in origins["accounts"].items() if account["is_system"]]
     return footprint.guess([*names, *_tools(node)], origins["logged"], system)
+
+
+def missing_tools(node: Node) -> list[str]:
+    """Return what a deploy installs before the cluster's packages."""
+    tools, family = _tools(node), node.platform.family
+    present = read(InstalledPackages, family=family, names=tools) if tools else {}
+    return _missing(tools, present)
 
 
 def _missing(names: list[str], installed: Collection[str]) -> list[str]:

@@ -85,6 +85,7 @@ def check() -> tuple[Node, list[Secrets]]:
     require_same_time(node.name, node.clock_ahead)
     ca_rotation.check(steps[0].ca, utc_now())
     repositories.require_keys(node.cluster, steps[0])
+    announcement.prepare(node)
     record.remember(node.name, applied)
     announcement.announce(node)
     return node, steps

@@ -8,7 +8,8 @@ from pyinfra.api.exceptions import ConnectError
 from facts.patroni import PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
 from facts.postgresql import RestartParameters
-from operations import run
+from operations import packages, run
+from operations.packages import side_effects
 from operations.patroni.dynamic_config import due_restarts
 from operations.postgresql import unlogged
 from operations.preflight.releases import platform_of
@@ -24,6 +25,12 @@ from pgha.settings.types import Effect
 from pgha.text import some
 
 
+def prepare(node: Node) -> None:
+    """Read what the plan says about this host alone."""
+    if run.includes_phase("packages"):
+        packages.plan(node)
+
+
 def announce(node: Node) -> None:
     """Print the plan when preflight has passed on all hosts of this run."""
     hosts = {member.name for member in node.cluster.hosts}.intersection(run.active_hosts())
@@ -34,6 +41,10 @@ def announce(node: Node) -> None:
     secrets = [load_secrets(), *secrets_to_deploy()]
     running = replace(_read_running(node), pool_limit=_read_pool_limit(node))
     groups = plan(node.cluster, records, running, later, secrets)
+    for name, found in sorted(side_effects.planned().items()):
+        if found.upgraded:
+            upgrades = groups.setdefault("upgrades packages that new ones depend on", [])
+            upgrades.append(f"{name}: {', '.join(found.upgraded)}")
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
     lines = [f"This deploy of cluster {node.cluster.general.name}"]

@@ -39,13 +39,6 @@ def refuse(node: Node, environment: Environment) -> None:
             "Allow it on the container's host (`pct set <id> --features nesting=1` on Proxmox,"
             " `security.nesting=true` in Incus or LXD), and restart the container.",
         )
-    for firewall in environment["firewalls"]:
-        stop = "ufw disable" if firewall == "ufw" else f"systemctl disable --now {firewall}"
-        raise ClusterError(
-            f"{node.name} has the firewall {firewall}, which would block the ports that a deploy"
-            " opens in firewalld",
-            f"Move your own rules to firewalld, and run `{stop}` there.",
-        )
     for target, source in environment["sources"].items():
         if source != node.host.address:
             raise ClusterError(

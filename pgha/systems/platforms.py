@@ -125,7 +125,7 @@ class Platform:
         exporters: Iterable[str] = (),
     ) -> tuple[str, ...]:
         version = self.postgresql_version
-        names = ["firewalld", "procps"] if self.is_debian else ["firewalld"]
+        names = ["nftables", "procps", "dbus"] if self.is_debian else ["nftables", "tar"]
         if with_chrony:
             names.append("chrony")
         if "etcd" in groups:
@@ -140,7 +140,7 @@ class Platform:
         if "haproxy" in groups:
             client = f"postgresql-client-{version}" if self.is_debian else f"postgresql{version}"
             names += ["haproxy", "keepalived", "pgbouncer", client]
-            names += ["curl"] if self.is_debian else []
+            names += ["curl", "python3"] if self.is_debian else []
         if "pgbackrest" in groups:
             # Restore tests need PostgreSQL's server and amcheck.
             names += ["pgbackrest", *self._servers]

@@ -273,7 +273,8 @@ UNFIT_HOSTS = {
         "Correct the address in the inventory",
     ],
     "wrong_clock": ["the clock of @fake/node2 is 180 minutes ahead of", "timedatectl"],
-    "ufw": ["@fake/haproxy has the firewall ufw", "`ufw disable`"],
+    "no_nesting": ["@fake/haproxy is a container without nesting"],
+    "conflict": ["on @fake/haproxy: apt would remove ntp"],
     "foreign_data": ["/data/pgdata on @fake/node3 holds a PostgreSQL 15 cluster", "adopt it"],
     "foreign_files": ["/data/pgdata on @fake/node3 holds a set of other files", "Move it away"],
     "restoring": ["a restore to latest is unfinished", "cancel it"],
@@ -332,12 +333,42 @@ def test_a_change_that_would_break_the_cluster_or_the_host_is_refused(
     assert [message for message in messages if message not in text] == []
 
 
+@pytest.mark.parametrize(
+    ("situation", "text"),
+    [
+        ("old_library", "new ones depend on\n    @fake/haproxy: libpq5\n"),
+        ("iptables", "iptables -I INPUT -p tcp --dport 22 -s 10.0.0.41/32 -j ACCEPT"),
+    ],
+)
+def test_the_plan_says_what_happens_to_a_hosts_own_setup(
+    situation: str, text: str, secrets_file: Path
+) -> None:
+    for option in ("--dry", "-y"):
+        run = deploy(option, secrets=secrets_file, situation=situation)
+        assert (run.code, run.stdout.count(text)) == (0, 1), run.stderr
+
+
+def test_no_package_is_upgraded_that_the_plan_has_not_named(secrets_file: Path) -> None:
+    run = deploy("-y", secrets=secrets_file, situation="newer_lists")
+    assert run.code == 1
+    assert "on @fake/haproxy that the plan has not named: libpq5" in run.stderr
+
+
+def test_a_deploy_fails_if_its_table_has_an_unreachable_member(secrets_file: Path) -> None:
+    run = deploy("-y", secrets=secrets_file, situation="overloaded")
+    assert re.search(r"node3 .* unreachable", run.stdout), run.stderr
+    assert run.code == 1
+    assert "Patroni on @fake/node3 is unreachable" in run.stderr
+    run = deploy("-y", "--exclude", "@fake/node3", secrets=secrets_file, situation="overloaded")
+    assert run.code == 0, run.stderr
+
+
 def test_haproxy_never_forgets_the_primary(secrets_file: Path) -> None:
     run = deploy("-y", "--limit", "haproxy", secrets=secrets_file, situation="missing_primary")
     assert "node4 is the primary, but is not in the group postgres" in refused(run)
 
 
-@pytest.mark.parametrize("situation", ["ufw", "foreign_config", "missing_primary"])
+@pytest.mark.parametrize("situation", ["no_nesting", "foreign_config", "missing_primary"])
 def test_certificates_are_renewed_whatever_else_is_wrong(
     situation: str, secrets_file: Path
 ) -> None:

@@ -55,7 +55,7 @@ systemctl restart haproxy
 FINGERPRINT = """
 cd /; sha256sum /etc/postgresql/*/main/*.conf /var/lib/postgresql/*/main/*.conf /etc/default/etcd \
     /etc/patroni/patroni.yml /etc/systemd/system/patroni.service /srv/pg/data/pg_hba.conf
-systemctl is-active patroni etcd firewalld
+systemctl is-active patroni etcd pgha-firewall
 """
 PASSWORDS = "SELECT rolname, md5(rolpassword) FROM pg_authid WHERE rolpassword <> '' ORDER BY 1"
 STARTS = "journalctl -o cat -u patroni | grep -c 'LOG:  starting PostgreSQL'"

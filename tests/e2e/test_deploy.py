@@ -38,7 +38,7 @@ def test_a_dry_run_shows_no_secret(cluster: None) -> None:
         assert secret not in run.stdout + run.stderr, f"the secret {name} is in the output"
 
 
-@pytest.mark.parametrize("unit", ["etcd.service", "patroni.service", "firewalld.service"])
+@pytest.mark.parametrize("unit", ["etcd.service", "patroni.service", "pgha-firewall.service"])
 def test_services_start_with_the_host(cluster: None, unit: str) -> None:
     assert bed.on("node1", f"systemctl is-enabled {unit}") == "enabled"
 

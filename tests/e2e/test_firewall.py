@@ -3,18 +3,13 @@
 import pytest
 
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.firewalls import can_connect
 
 # Source, target and port.
 OPEN = [("haproxy", "node1", 8008), ("haproxy", "node1", 5432), ("node2", "node1", 2380),
         ("outsider", "haproxy", 5000), ("outsider", "node1", 22)]  # fmt: skip
 CLOSED = [("outsider", "node1", port) for port in (2379, 2380, 5432, 8008)]
 CLOSED += [("haproxy", "node1", 2379), ("pgbackrest", "node1", 8008), ("outsider", "haproxy", 7000)]
-
-
-def can_connect(source: str, target: str, port: int) -> bool:
-    address = bed.HOSTS[target].address
-    probe = f"timeout 3 bash -c '</dev/tcp/{address}/{port}' 2>/dev/null && echo open"
-    return bed.on(source, probe, check=False) == "open"
 
 
 @pytest.mark.parametrize(("source", "target", "port"), OPEN)

@@ -28,11 +28,6 @@ SETUPS = {
         "sed -i 1d /etc/bash.bashrc",
         "/etc/bash.bashrc on node1 prints text",
     ),
-    "ufw": (
-        "install -D /dev/stdin /etc/ufw/ufw.conf <<<ENABLED=yes",
-        "rm /etc/ufw/ufw.conf",
-        "node1 has the firewall ufw",
-    ),
     "data_behind_a_link": (
         "mv /var/lib/etcd /home/etcd && ln -s /home/etcd /var/lib/etcd",
         "rm /var/lib/etcd && mv /home/etcd /var/lib/etcd",
@@ -62,7 +57,6 @@ def test_backups_use_the_port_that_sshd_listens_on(cluster: None) -> None:
     """All hosts accept SSH on another port as well, and the deploy connects to that one."""
     for host in bed.HOSTS:
         bed.on(host, f"printf 'Port 22\nPort 2222\n' >{SSHD} && systemctl restart ssh")
-        bed.on(host, "firewall-cmd -q --zone=public --add-port=2222/tcp")
     try:
         other = ["--data", "ssh_port=2222", "--data", "ssh_strict_host_key_checking=no"]
         bed.deploy(*other, "--data", "phases=firewall,ssh_trust,pgbackrest")

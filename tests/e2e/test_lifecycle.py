@@ -82,8 +82,9 @@ def require_settled(folder: Folder) -> None:
 
 def require_forgotten(folder: Folder, host: str, *staying: str) -> None:
     """Require that no firewall, login rule or slot of the hosts that stay is for a host."""
-    files = "/etc/firewalld /etc/patroni /etc/haproxy /etc/pgha /etc/pgbackrest.conf ~postgres/.ssh"
-    mentions = f"grep -rlw {bed.HOSTS[host].address} {files} /data/pgdata/pg_hba.conf"
+    files = "/etc/patroni /etc/haproxy /etc/pgha /etc/pgbackrest.conf ~postgres/.ssh"
+    files += " /data/pgdata/pg_hba.conf /usr/local/sbin/pgha-firewall"
+    mentions = f"grep -rlw {bed.HOSTS[host].address} {files}"
     for name in staying:
         assert bed.on(name, mentions, check=False) == "", name
         if name in bed.NODES:

@@ -40,7 +40,6 @@ def wait_received(number: int) -> list[str]:
 
 @pytest.fixture
 def subscribed(cluster: None) -> Iterator[None]:
-    bed.on("pgbackrest", "firewall-cmd -q --zone=public --add-port=5499/tcp")
     on_subscriber(START)
     on_subscriber(
         PSQL, stdin="CREATE TABLE orders (id int); CREATE PUBLICATION orders FOR ALL TABLES"
@@ -49,7 +48,6 @@ def subscribed(cluster: None) -> Iterator[None]:
     yield
     on_cluster("DROP SUBSCRIPTION orders; DROP TABLE orders")
     on_subscriber("cd /tmp; pg_ctl -D publisher -m immediate stop; rm -r publisher")
-    bed.on("pgbackrest", "firewall-cmd -q --zone=public --remove-port=5499/tcp")
     for node in bed.NODES:
         bed.on(node, f"rm -rf {OLD}")
 

@@ -28,7 +28,6 @@ def test_results_are_printed_as_a_table(cluster: None) -> None:
     assert bed.secrets()["app"] not in run.stdout + run.stderr
 
 
-POLICY = "/etc/firewalld/policies/pgha.xml"
 FAULTS = {
     "etcd": ("node2", "systemctl stop etcd", "systemctl start etcd"),
     "backup": (
@@ -38,8 +37,8 @@ FAULTS = {
     ),
     "firewall": (
         "node1",
-        f"mv {POLICY} /root/ && firewall-cmd -q --zone=public --add-port=2379/tcp",
-        f"mv /root/pgha.xml {POLICY} && firewall-cmd -q --reload",
+        "systemctl stop pgha-firewall && nft delete table inet pgha",
+        "systemctl start pgha-firewall",
     ),
 }
 

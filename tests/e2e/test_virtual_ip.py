@@ -47,7 +47,7 @@ def test_the_virtual_ip_leaves_a_lost_host_and_does_not_return(cluster: None) ->
         wait_until_moved_from(old)
     finally:
         bed.docker("start", bed.HOSTS[old].container)
-    active = "systemctl is-active firewalld haproxy keepalived | sort -u"
+    active = "systemctl is-active pgha-firewall haproxy keepalived | sort -u"
     bed.wait_until(
         "start of the host",
         lambda: bed.on(old, active, check=False) == "active",

@@ -164,7 +164,23 @@ _SITUATIONS = {
         "os-release",
         f"{_os_release}\npgha_sudo=yes\npgha_clock={int(_time.time()) + 3 * 3600}",
     ),
-    "ufw": ("haproxy", "readlink -m", "firewall ufw\nend"),
+    "no_nesting": ("haproxy", "readlink -m", "mounts\nend"),
+    "conflict": ("haproxy", "apt-get $options -s", "removed ntp"),
+    "old_library": ("haproxy", "apt-get $options -s", "upgraded libpq5"),
+    "newer_lists": (
+        "haproxy",
+        {"apt-get $options -qq": "added haproxy", "apt-get $options -s": "upgraded libpq5"},
+        "",
+    ),
+    "overloaded": (
+        "node1",
+        "for pair in",
+        [
+            f"{name} {_json.dumps(each)}"
+            for name, each in (_patroni | {"@fake/node3": None}).items()
+        ],
+    ),
+    "iptables": ("node2", "iptables -S", "ferm"),
     "foreign_data": ("node3", "PG_VERSION", _data("cluster", version="15", managed="0")),
     "foreign_files": ("node3", "PG_VERSION", _data("other")),
     "small_disk": ("node1", "PG_VERSION", _data(free=100)),
@@ -309,6 +325,8 @@ def _outputs(name):
                 ["firewalld.service"],
                 ["etcd.service"],
                 ["patroni.service"],
+                ["firewalld.service", "pgha-firewall.service"],
+                ["pgha-firewall.service"],
                 ["pgha-early-failover.service"],
                 ["pgha-verify-pages.timer"],
                 ["pgha-findings.service"],

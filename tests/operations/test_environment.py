@@ -37,7 +37,7 @@ def refusal(
     node = Node(cluster, cluster.host(host), PLATFORMS["debian"])
     paths = [(links or {}).get(path, path) for path in environment.request(node)[1]["paths"]]
     usual = Environment(
-        paths=paths, firewalls=[], sources={"10.0.0.12": ADDRESSES[host]}, can_mount=True,
+        paths=paths, sources={"10.0.0.12": ADDRESSES[host]}, can_mount=True,
         sshd=DEFAULTS, groups=["postgres"], ageing="20000::", banner="",
     )  # fmt: skip
     try:
@@ -55,8 +55,6 @@ def test_a_usual_host_is_accepted(host: str) -> None:
 @pytest.mark.parametrize(
     ("host", "changes", "problem"),
     [
-        ("node1", {"firewalls": ["ufw"]}, "node1 has the firewall ufw"),
-        ("haproxy", {"firewalls": ["nftables"]}, "the firewall nftables"),
         ("haproxy", {"can_mount": False}, "container without nesting"),
         ("node1", {"links": {"/data/pgdata": "/home/data/pgdata"}},
          "postgresql_data_dir on node1 is in /home (/home/data/pgdata)"),

@@ -11,7 +11,8 @@ from pyinfra.api import FactBase
 from facts import membership
 from facts.footprint import MatchingPaths
 from facts.foreign import HEADER
-from operations import firewall, haproxy
+from operations import haproxy
+from operations.firewall import firewalld
 from operations.monitoring.server import ALERTMANAGER_CONFIG
 from operations.pgbackrest.clones import HOME
 from operations.procedures.leaving import services, traces
@@ -43,7 +44,7 @@ def test_every_file_of_a_deploy_is_removed(platform: str, transport: str) -> Non
     managed = [pattern for part in parts for pattern in part.managed]
     own = [pattern for part in parts for pattern in part.own]
     own += [  # other operations remove these
-        DIRECTORY, HOME, firewall.POLICY, ALERTMANAGER_CONFIG, *LEFT_BY["haproxy"],
+        DIRECTORY, HOME, firewalld.POLICY, ALERTMANAGER_CONFIG, *LEFT_BY["haproxy"],
         f"{node.platform.postgres_home}/.ssh", f"{cluster.postgresql.data_dir}.restore",
     ]  # fmt: skip
     left = {

@@ -60,6 +60,7 @@ from typing import Any
 
 from facts.files import ComponentState, PathState, UnitState
 from facts.footprint import Account, Origins
+from facts.packages import SideEffects
 from facts.parameters import Start
 from facts.restorable import Restorable
 from facts.services import UnitRun
@@ -393,6 +394,7 @@ EXPAND: dict[str, Callable[[Any, Query], Any]] = {
     "AvailablePackages": available_packages,
     "MajorProgress": major_progress,
     "UpgradeReport": upgrade_report,
+    "SideEffects": lambda short, _: SideEffects.default()._replace(**short),
     "BothSites": both_sites,
     "HostOrigins": host_origins,
 }

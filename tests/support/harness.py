@@ -144,7 +144,8 @@ class FakeHost:
         usual: dict[str, Any] = {
             "InstalledPackages": {},
             "AvailablePackages": {},
-            "AptRemovals": [],
+            "SideEffects": {},
+            "OtherFirewall": "",
         }
         # Read only while an operation waits.
         waiting = {"PatroniCluster": None, "LastError": Cause(), "ProcessedBytes": 0}
@@ -301,6 +302,8 @@ def _recording_wanted_files(here: FakeHost) -> Callable[..., ComponentState]:
     read = config_files.read
 
     def recording(wanted: Sequence[File | Directory], *more: Any, **others: Any) -> ComponentState:
+        if wanted and not here.wanted:  # an earlier read could not know what "desired" is
+            forget()
         here.wanted = wanted
         return read(wanted, *more, **others)
 

@@ -44,7 +44,7 @@ PLATFORMS = tuple(harness.PLATFORMS)
 PATRONI = {"debian": "/etc/patroni/config.yml", "el8": "/etc/patroni/patroni.yml"}
 PATRONI["el9"] = PATRONI["el8"]
 BARE: dict[str, Any] = {
-    "FilesAndUnits": {"paths": "none"},
+    "FilesAndUnits": {"but": {"/usr/sbin/firewalld": {}}},
     "EtcdMembers": None,
     "EtcdUsers": None,
     "ServiceCertificates": "key",

@@ -882,9 +882,10 @@ def test_the_firewall_policy_contains_the_clusters_rules(platform: str, host: st
         opened.add((int(port.attrib["port"]), None if source is None else source.attrib["address"]))
     cluster = cluster_with()
     rules = cluster.firewall_rules(cluster.host(host))
-    assert opened == {(rule.port, source) for rule in rules for source in rule.sources} | {
-        (22, None)
-    }
+    logins = {"haproxy": [], "pgbackrest": [11, 12, 13]}.get(host, [41])
+    ssh = {(22, f"10.0.0.{number}/32") for number in logins}
+    ssh |= {(22, "10.0.1.11/32")} if host == "pgbackrest" else set()
+    assert opened == {(rule.port, source) for rule in rules for source in rule.sources} | ssh
     zones = [policy.find(f"{direction}-zone") for direction in ("ingress", "egress")]
     assert [zone is not None and zone.attrib["name"] for zone in zones] == ["ANY", "HOST"]
 

@@ -36,8 +36,7 @@ def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:
     packages.deploy(node)
     run.barrier("system")
     system.deploy(node)
-    if "firewalld" in part.old["active"]:  # a new firewall could lock the old clients out
-        firewall.configure(node=node)
+    firewall.configure(node=node, closes=False)
     run.barrier("ssh_trust")
     if node.uses_pgbackrest:
         ssh_trust.deploy(node)

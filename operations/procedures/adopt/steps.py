@@ -13,7 +13,8 @@ from pyinfra.api import StringCommand
 
 from facts.as_owner import AS_OWNER
 from facts.pgbackrest import PgbackrestInfo
-from operations import Commands, firewall, haproxy, keepalived, operation, pgbouncer, run
+from operations import Commands, haproxy, keepalived, operation, pgbouncer, run
+from operations.firewall import firewalld, nftables
 from operations.patroni import members
 from operations.pgbackrest import hosts, repositories
 from operations.util import files, units
@@ -115,7 +116,8 @@ def script(node: Node, adoption: Adoption) -> str:
         configuration=[*dict.fromkeys(filter(None, configuration))],
         slots=", ".join(map(literal, slots)),
         etcd_data=cluster.etcd.data_dir if node.is_etcd else "",
-        policy=firewall.POLICY,
+        policy=firewalld.POLICY,
+        firewall=nftables.SCRIPT,
     )
 
 

@@ -13,7 +13,9 @@ from facts.as_owner import AS_OWNER
 from facts.footprint import AllPackages, HostOrigins, Origins, UnneededPackages
 from facts.lock import FILE as LOCK
 from facts.packages import DivertedFiles, HeldPackages
-from operations import Commands, firewall, haproxy, operation, packages, run
+from operations import Commands, haproxy, operation, packages, run
+from operations.firewall import nftables
+from operations.firewall.firewalld import POLICY
 from operations.packages import apt, diversions
 from operations.packages.footprint import OVERWRITTEN
 from operations.pgbackrest import hosts, repositories
@@ -35,6 +37,7 @@ OTHER_DATA = {
     "/etc/postgresql/*/*/postgresql.conf": "postgresql",
     "/var/lib/pgsql/*/data/PG_VERSION": "postgresql",
     "/var/lib/etcd/*/member": "etcd",
+    "/etc/systemd/system/*.wants/nftables.service": "nftables",
 }
 # By package, the logs and other files that it leaves behind.
 LEFT_BY = {
@@ -79,12 +82,15 @@ def keeps_firewall(own: Footprint) -> bool:
 
 @operation("Remove the firewall rules")
 def remove_firewall() -> Commands:
-    """Remove the policy, and stop firewalld if it ran for this policy only."""
-    current = files.read([], [FIREWALL], also=[firewall.POLICY])
-    if firewall.POLICY not in current["paths"]:
-        host.noop("there is no policy")
+    """Remove the rules, and stop a firewalld that version 0.2 or older has started for them."""
+    current = files.read([], [FIREWALL], also=[POLICY, nftables.SCRIPT])
+    if nftables.SCRIPT in current["paths"]:
+        yield StringCommand(f"{nftables.SCRIPT} remove")
         return
-    remove = f"rm -f {firewall.POLICY} {firewall.POLICY}.*"
+    if POLICY not in current["paths"]:
+        host.noop("there are none")
+        return
+    remove = f"rm -f {POLICY} {POLICY}.*"
     if not keeps_firewall(_own()):
         yield StringCommand(f"systemctl disable --now {FIREWALL} && {remove}")
     elif files.is_active(current, FIREWALL):

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 from facts.footprint import MentionsPort
 from operations import firewall, packages, ssh_trust
+from operations.firewall.firewalld import POLICY
 from operations.packages import footprint
 from operations.preflight import changes
 from operations.procedures.leaving import services, software, traces
@@ -26,7 +27,7 @@ def is_installed(node: Node) -> bool:
     applied = read(fact, **arguments)
     if applied is None:
         raise ClusterError(f"could not read the state of {node.name}", "Connect with ssh.")
-    if not traces.matching([DIRECTORY, firewall.POLICY]):
+    if not traces.matching([DIRECTORY, POLICY]):
         return False
     wanted = Record(node.name, settings=record.settings(node.cluster), version=record.version())
     record.check(replace(applied, secrets=0), wanted)
@@ -41,7 +42,8 @@ def is_installed(node: Node) -> bool:
 
 def _refuse_lockout(node: Node) -> None:
     """Refuse to remove the only rule that lets SSH through a firewall that keeps running."""
-    if node.ssh_port == SSH_PORT:  # firewalld's default zone has this port
+    # firewalld's default zone has the usual port.
+    if node.ssh_port == SSH_PORT or not firewall.has_only_firewalld():
         return
     origins = software.read_origins()
     stays = software.keeps_firewall(origins["footprint"] or footprint.guess(node, [], origins))
@@ -64,9 +66,10 @@ def deploy(node: Node, parts: Sequence[str] = PARTS) -> None:
     services.delete_data(node, parts)
     if "postgres" in parts:
         ssh_trust.revoke(node)
+    if HOST in parts:
+        software.remove_firewall()  # while its script is there
     services.remove_files(node, parts)
     if HOST in parts:
-        software.remove_firewall()
         software.remove_packages(node)
         software.remove_accounts(node)
         software.restore_originals(node)

@@ -11,7 +11,6 @@ TIMER = "pgha-undrain"
 # A timer ends the drain if this run is killed. By then, the replica is down, and health checks keep
 # clients away from it.
 SECONDS = 120
-# firewalld needs Python, so every host has it.
 SEND = (
     "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect('/run/haproxy-admin.sock');"
     " print(sys.argv[1], file=s.makefile('w'), flush=True); sys.exit(s.recv(200).strip() or 0)"

@@ -44,14 +44,14 @@ def _hosts(cluster: Cluster, hosts: Mapping[str, OldHost], primary: str) -> Iter
             unit for unit in replaced_units(cluster, host.name) if unit in old["active"]
         ]:
             changes.append(f"the cluster replaces its {_names(replaced)}, with all that uses it")
-        opened = {rule.port for rule in cluster.firewall_rules(host)}
+        own = {rule.port for rule in cluster.firewall_rules(host)}
         closed = [
             f"{port} ({program})"
             for port, program in sorted(old["listeners"].items())
-            if port not in opened and not program.startswith("sshd")
+            if port in own
         ]
-        if closed and "firewalld" not in old["active"]:
-            changes.append(f"the new firewall closes port {_names(closed)}")
+        if closed:
+            changes.append(f"only the cluster and its clients can reach port {_names(closed)}")
         if changes:
             yield f"{host.name}: {'; '.join(changes)}."
 

@@ -12,7 +12,10 @@ from pgha.systems.versions import numbers
 from pgha.text import listed
 
 # A deploy installs these, but they belong to the operating system.
-SYSTEM = ("firewalld", "procps", "chrony", "openssh", "curl")
+SYSTEM = frozenset({
+    "chrony", "curl", "dbus", "nftables", "openssh-client", "openssh-clients", "procps", "python3",
+    "tar",
+})  # fmt: skip
 
 
 class Part(StrEnum):
@@ -85,7 +88,7 @@ def own_packages(node: Node, needed: Sequence[str]) -> set[str]:
     others = (
         debian if node.platform.is_debian else (f"postgresql{version}{s}" for s in ("", "-libs"))
     )
-    return {name for name in (*needed, "libpq5", *others) if not name.startswith(SYSTEM)}
+    return {*needed, "libpq5", *others} - SYSTEM
 
 
 def service_of(package: str) -> str:

@@ -35,7 +35,6 @@ psql -qU shop shop -c 'CREATE TABLE items (id serial PRIMARY KEY, name text)' \\
 
 def start_small_source(host: str) -> str:
     """Start another server on a host with PostgreSQL's programs, and return its URL."""
-    bed.on(host, "firewall-cmd --add-port=5433/tcp")
     bed.on(host, SMALL_SOURCE, user="postgres")
     return f"postgresql://postgres@{bed.HOSTS[host].address}:5433/shop"
 

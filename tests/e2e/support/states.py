@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import cache
 
-from tests.e2e.support import deadlines, sites
+from tests.e2e.support import deadlines, firewalls, sites
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import change_settings, pgha
 from tests.testbed import control, image, snapshots, system
@@ -26,7 +26,7 @@ SOURCES = (
     "*.py", "day2/*.py", "facts/*.py", "group_data/*.py", "inventories/**/*.py",
     "operations/**/*.py", "pgha/**/*.py", "pgha_cli/**/*.py", "templates/*/*",
 )  # fmt: skip
-BUILDERS = ("states.py", "sites.py", "folder.py")
+BUILDERS = ("states.py", "sites.py", "folder.py", "firewalls.py")
 STOP_REPLICA = "test ! -e /data/pgdata/standby.signal || systemctl stop patroni; apt-get clean"
 
 
@@ -79,6 +79,11 @@ def _deploy_logical() -> None:
     bed.deploy("--data", f"postgresql_parameters={parameters}")
 
 
+def _deploy_with_firewalls() -> None:
+    firewalls.set_up()
+    bed.deploy()
+
+
 def _upgrade_to_pgdg() -> None:
     change_settings(packages_source="pgdg")
     bed.deploy()
@@ -94,6 +99,8 @@ LOGICAL = State("logical", _deploy_logical, DEPLOYED)
 # PostgreSQL 17 with nothing but Debian's packages; the same with those of PGDG.
 PG17 = State("pg17", _deploy_17)
 PG17_OF_PGDG = State("pg17-of-pgdg", _upgrade_to_pgdg, PG17)
+# Each host had another firewall before, or none.
+FIREWALLS = State("firewalls", _deploy_with_firewalls, None, {"PGHA_SHARED": "1"})
 TWO_SITES = State("two-sites", sites.deploy_both, None, {"PGHA_NODES": "6"}, sites.roles)
 
 

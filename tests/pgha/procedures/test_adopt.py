@@ -117,7 +117,7 @@ def test_the_difference_names_what_is_lost() -> None:
         line for lines in difference(cluster, found, "node1", old).values() for line in lines
     )
     for part in (
-        "closes port 80 (web).", "MD5 password: legacy", "without TLS now: web",
+        "reach port 5432 (postgres).", "MD5 password: legacy", "without TLS now: web",
         "conf: local all all peer; host all all 10.2.0.0/16 trust; host all all .example.com",
         "limits end: host shop web 10.1.0.0/16 md5.", "Streaming to 10.9.9.9 ends", "slots barman.",
         "not to your archive", "max_connections 100 -> 300", "defaults: app.jwt_secret, fsync.",

@@ -29,7 +29,7 @@ RUN set -eu; \
     rm -f /usr/sbin/policy-rc.d; \
     apt-get update; \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        $(cat /srv/libraries) curl sudo dbus systemd-sysv iproute2 procps ca-certificates; \
+        $(cat /srv/libraries) curl nftables sudo dbus systemd-sysv iproute2 procps ca-certificates; \
     apt-get clean; \
     rm -rf /srv/libraries /var/lib/apt
 ARG RELEASE

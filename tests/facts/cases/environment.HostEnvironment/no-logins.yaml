@@ -1,24 +1,15 @@
 arg: {paths: [], address: 10.0.0.31, port: 22, targets: [], peer: '', home: /var/lib/postgresql}
-command: 'exec 2>/dev/null
-
-  readlink -m  | sed ''s/^/path /''
-
-  ! grep -qs ''^ENABLED=yes'' /etc/ufw/ufw.conf || echo firewall ufw
-
-  systemctl list-units --plain --no-legend --state=active nftables.service iptables.service netfilter-persistent.service shorewall.service ferm.service   | sed -n ''s/^\([^ ]*\)[.]service .*/firewall \1/p''
-
-  for target in ; do ip -4 -o route get "$target"; done   | sed -n ''s/^\([0-9.]*\) .* src \([0-9.]*\).*/source \1 \2/p''
-
+command: |-
+  exec 2>/dev/null
+  readlink -m  | sed 's/^/path /'
+  for target in ; do ip -4 -o route get "$target"; done   | sed -n 's/^\([0-9.]*\) .* src \([0-9.]*\).*/source \1 \2/p'
   if unshare --mount --propagation unchanged true 2>/dev/null && ! unshare --mount true 2>/dev/null
-
   then echo mounts; fi
-
-  echo end'
+  echo end
 output: |
   end
 fact:
   paths: []
-  firewalls: []
   sources: {}
   can_mount: true
   sshd: {}

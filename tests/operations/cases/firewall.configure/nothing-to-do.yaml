@@ -1,5 +1,5 @@
 facts:
   FilesAndUnits:
     paths: desired
-    units: {firewalld.service: running}
-noop: the policy is already loaded
+    units: {pgha-firewall.service: running}
+noop: the rules are already loaded

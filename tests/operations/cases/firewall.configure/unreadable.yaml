@@ -1,4 +1,4 @@
 facts:
   FilesAndUnits: null
 refuses:
-- could not read /etc/firewalld/policies/pgha.xml, /etc/pgha/ca.crt, firewalld.service on node1
+- could not read /usr/sbin/firewalld

@@ -1,6 +1,6 @@
 # Nothing is installed or masked. Only the package lists are new.
 cluster: {packages_source: distribution}
-arguments: {names: [firewalld, patroni, postgresql-18]}
+arguments: {names: [nftables, patroni, postgresql-18]}
 facts:
   AvailablePackages: {but: {postgresql-18: null}}
 commands:

@@ -1,4 +1,4 @@
-arguments: {names: [firewalld, haproxy]}
+arguments: {names: [nftables, haproxy]}
 facts:
-  InstalledPackages: {firewalld: 1.3.3-1, haproxy: 2.6.12-1}
+  InstalledPackages: {nftables: 1.3.3-1, haproxy: 2.6.12-1}
 noop: already installed

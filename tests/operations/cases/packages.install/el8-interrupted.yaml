@@ -1,7 +1,7 @@
 platform: el8
-arguments: {names: [firewalld, etcd, patroni]}
+arguments: {names: [nftables, etcd, patroni]}
 facts:
-  InstalledPackages: {etcd: 3.5.9-1, firewalld: 0.9.11-9.el8}
+  InstalledPackages: {etcd: 3.5.9-1, nftables: 0.9.11-9.el8}
 commands:
 - rpm --import https://dl.fedoraproject.org/pub/epel/RPM-GPG-KEY-EPEL-8
 - dnf -y -q module disable postgresql

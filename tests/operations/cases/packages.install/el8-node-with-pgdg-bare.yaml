@@ -1,6 +1,6 @@
 platform: el8
 cluster: {packages_source: pgdg}
-arguments: {names: [firewalld, etcd, patroni, pgbackrest, postgresql18-server, patroni-etcd]}
+arguments: {names: [nftables, etcd, patroni, pgbackrest, postgresql18-server, patroni-etcd]}
 facts:
   InstalledPackages: {}
 commands:
@@ -11,4 +11,4 @@ commands:
 - . /etc/os-release; case "$ID" in rhel) dnf config-manager --set-enabled '*codeready-builder-for-rhel-8-*rhui-rpms' 2>/dev/null || subscription-manager repos --enable codeready-builder-for-rhel-8-$(uname -m)-rpms;; ol) dnf config-manager --set-enabled ol8_codeready_builder;; *) dnf config-manager --set-enabled powertools;; esac
 - dnf config-manager --save '--setopt=epel.excludepkgs=postgresql*,patroni*,etcd*,pgbackrest*,pgbouncer*,haproxy*,keepalived*'
 - dnf config-manager --set-enabled pgdg-rhel8-extras
-- 'dnf -y -q install firewalld etcd patroni pgbackrest postgresql18-server patroni-etcd || { echo ''HINT: Can this host reach its package repositories? The setting packages_source selects them.'' >&2; exit 1; }'
+- 'dnf -y -q install nftables etcd patroni pgbackrest postgresql18-server patroni-etcd || { echo ''HINT: Can this host reach its package repositories? The setting packages_source selects them.'' >&2; exit 1; }'

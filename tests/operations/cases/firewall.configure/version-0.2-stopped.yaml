@@ -1,6 +1,7 @@
 facts:
   FilesAndUnits:
     paths: desired
+    but: {/etc/firewalld/policies/pgha.xml: {}}
     units: {firewalld.service: stopped}
 commands:
-- systemctl unmask firewalld.service && systemctl enable --now firewalld.service
+- systemctl enable --now firewalld.service

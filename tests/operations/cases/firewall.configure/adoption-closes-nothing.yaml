@@ -1,0 +1,10 @@
+arguments: {closes: false}
+facts:
+  FilesAndUnits: {paths: none}
+commands:
+- write /etc/systemd/system/pgha-firewall.service root:root 644
+- command: write /usr/local/sbin/pgha-firewall root:root 755 if {} check && systemctl -q enable pgha-firewall.service && systemctl restart pgha-firewall.service
+  stdin_has:
+  - |-
+    rejected='
+    '
