@@ -178,6 +178,7 @@ def test_leaked_connections(start: Start) -> None:
     assert re.search(f"{culprit}.*pg_terminate_backend", status())
     assert "journalctl" not in found["writes"] + found["pooled_writes"] + found["virtual_ip"]
     wait_for("ConnectionsUsedUp")
+    bed.deploy("--data", "phases=patroni,haproxy")
     follow(found["connections"])
     start("SELECT 1")
 

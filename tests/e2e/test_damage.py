@@ -1,7 +1,10 @@
 """Damaged pages are found and named, and the runbook of docs/damage.md repairs the member."""
 
+import json
+
 import pytest
 
+from pgha.agents.findings.verification import RESULT
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import described, kinds
@@ -44,6 +47,7 @@ def repair(member: str) -> None:
     bed.on(member, f"{PATRONICTL} reinit --force --wait pgha {member}", timeout=deadlines.REJOIN)
     bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
     bed.on(member, VERIFY)
+    assert json.loads(bed.on(member, f"cat {RESULT}"))["damaged"] == []
     assert kinds(member) == set()
 
 
@@ -72,3 +76,14 @@ def test_the_verification_finds_what_no_query_has_read() -> None:
     assert pages.count("is damaged: ") == pages.count(f"{replica}, app: table public.") == 3
     assert "and 1 more of this kind" in pages
     repair(replica)
+
+
+def test_a_verification_does_not_hold_up_a_switchover() -> None:
+    primary, slow = bed.primary(), "postgresql_verify_mib_per_second=1"
+    bed.sql(primary, "CREATE TABLE big WITH (fillfactor = 10) AS SELECT generate_series(1, 6e5)")
+    bed.deploy("--data", "phases=patroni", "--data", slow)
+    bed.on(primary, "systemctl restart pgha-verify-pages")
+    reads = "SELECT 1 FROM pg_stat_progress_basebackup WHERE backup_streamed > 0"
+    bed.wait_until("the verification", lambda: bed.sql(primary, reads), deadlines.COMMAND)
+    assert bed.pyinfra("day2/switchover.py", "-y").code == 0
+    assert f"{primary}: the verification did not finish" in described()["pages"]

@@ -78,6 +78,7 @@ def test_alerts_select_kinds_that_exist() -> None:
 
 def test_logged_errors_are_counted_without_their_data() -> None:
     log = "[7] app@app ERROR:  out of shared memory\n" * 2 + "ERROR:  invalid input: secret\n"
+    log += "[7] STATEMENT:  SELECT 'ERROR:  out of memory\n\tERROR:  out of memory'\n"
     assert [each.problem for each in journal.errors(log)] == [
         "out of shared memory (2 in the last 10 minutes)"
     ]

@@ -7,12 +7,15 @@ from collections.abc import Iterator
 from .model import VERIFICATION, Finding
 
 SECONDS, LINES = 600, 5000
+# Only the first severity of a line counts, and no indented line: a statement may quote an error.
+LINE = re.compile(r"^(?!\s).{0,300}?\b([A-Z]+):  (?:\w{5}: )?(.{1,300})", re.MULTILINE)
 DAMAGE = f'Run `sudo systemctl restart {VERIFICATION}`. See "Data is damaged" in docs/damage.md.'
 # Kind, level, the start of the message, and what to do. Any client can cause those of the level
 # "ok", and most are retried. Only the match is shown: the rest of a line may contain data.
 ERRORS = (
     ("damage_logged", "warning",
      r'could not (?:open|read blocks? [\d.]+ in) file "(?:base|global|pg_tblspc)/[\w/.]+"'
+     r"(?!: Too many)"
      r"|missing chunk number \d+ for toast value \d+ in \w+|compressed \w+ data is corrupt"
      r'|could not access status of transaction|index ".*" contains (?:unexpected zero|corrupted)'
      r" page|found \w+ \d+ from before rel\w+", DAMAGE),
@@ -46,7 +49,7 @@ def read(since: float, until: float) -> str:
 
 
 def errors(log: str) -> Iterator[Finding]:
-    messages = re.findall(r"(?:ERROR|FATAL|PANIC):  (?:\w{5}: )?(.{1,300})", log)
+    messages = [text for level, text in LINE.findall(log) if level in ("ERROR", "FATAL", "PANIC")]
     for kind, level, pattern, advice in ERRORS:
         matches = [match[0] for match in map(re.compile(pattern).match, messages) if match]
         for text in dict.fromkeys(matches):

@@ -1,11 +1,11 @@
-"""Sessions with the local PostgreSQL, through its own psql."""
+"""Sessions with the local PostgreSQL, through its own programs."""
 
 import csv
 import io
 import json
 import re
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -29,14 +29,14 @@ class NoAnswer(Exception):
     """PostgreSQL has refused a session, or did not finish a query."""
 
 
-def psql(
+def run(
     settings: Settings,
-    script: str,
-    *arguments: str,
+    command: Sequence[str],
+    script: str = "",
     seconds: float | None = SCRIPT_SECONDS,
     **variables: str,
 ) -> subprocess.CompletedProcess[str]:
-    """Run a script with these environment variables; raises NoAnswer without its result."""
+    """Run a client with these environment variables; raises NoAnswer without its result."""
     environment = {
         "PGHOST": settings.socket_dir,
         "PGPORT": str(settings.port),
@@ -49,7 +49,7 @@ def psql(
         # The running server's directory, which a major upgrade changes before the next deploy.
         server = Path(settings.data_dir, "postmaster.opts").read_text().partition(" ")[0]
         return subprocess.run(
-            [Path(server).with_name("psql"), "-XAtqw", *arguments], env=environment | variables,
+            [Path(server).with_name(command[0]), "-w", *command[1:]], env=environment | variables,
             input=script, capture_output=True, encoding="utf-8", errors="replace", timeout=seconds,
         )  # fmt: skip
     except subprocess.TimeoutExpired:
@@ -59,14 +59,14 @@ def psql(
 
 
 def reason(messages: str) -> str:
-    """Return the first error that psql has printed."""
+    """Return the first error that a client has printed."""
     error = re.search(r"(?:ERROR|FATAL):  (.*)", messages) or re.search("failed: (.*)", messages)
-    return error[1] if error else messages.strip().partition("\n")[0]
+    return error[1] if error else messages.strip().partition("\n")[0] or "no error message"
 
 
 def value(settings: Settings, query: str, database: str = "postgres") -> Any:
     """Return the JSON result of a query, or None without one (NoAnswer)."""
-    done = psql(settings, query, "--set=ON_ERROR_STOP=1", PGDATABASE=database)
+    done = run(settings, ["psql", "-XAtq", "--set=ON_ERROR_STOP=1"], query, PGDATABASE=database)
     if done.returncode:
         raise NoAnswer(reason(done.stderr))
     return json.loads(done.stdout.strip() or "null")
@@ -75,9 +75,9 @@ def value(settings: Settings, query: str, database: str = "postgres") -> Any:
 def findings(settings: Settings, scripts: Mapping[str, str], database: str = "") -> list[Finding]:
     """Run the scripts of some checks in one session. A query that fails is a finding itself."""
     script = "".join(f"\\echo {name}\n\\warn @@\n{text}" for name, text in scripts.items())
-    declared = f"--set=declared={json.dumps(settings.declared)}"
+    psql = ["psql", "-Xtq", "--csv", f"--set=declared={json.dumps(settings.declared)}"]
     try:
-        done = psql(settings, script, "--csv", declared, PGDATABASE=database or "postgres")
+        done = run(settings, psql, script, PGDATABASE=database or "postgres")
     except NoAnswer as error:
         return [unreadable(name, database, str(error)) for name in scripts]
     if done.returncode:

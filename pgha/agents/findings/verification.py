@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from . import postgres
-from .model import STATE, Settings
+from .model import STATE, VERIFICATION, Settings
 from .postgres import NoAnswer
 
 PAGE, MIB = 8192, 1 << 20
@@ -81,16 +81,14 @@ def named_pages(messages: str) -> list[Page]:
 
 
 def _wrong_checksums(settings: Settings) -> list[Page]:
-    # Not pg_basebackup: it would either copy all WAL, or wait until that is archived.
-    done = postgres.psql(
+    done = postgres.run(
         settings,
-        "BASE_BACKUP (TARGET 'blackhole', LABEL 'pgha-verify-pages', CHECKPOINT 'fast',"
-        f" WAIT false, MAX_RATE {settings.mib_per_second * 1024})",
-        "--set=ON_ERROR_STOP=1", "--output=/dev/null", "user=replicator replication=true",
-        seconds=None, PGOPTIONS="", PGAPPNAME="pgha-verify-pages",
+        ["pg_basebackup", "--target=blackhole", "--wal-method=none", "--no-manifest",
+         "--checkpoint=fast", f"--max-rate={settings.mib_per_second}M", "--username=replicator"],
+        seconds=None, PGOPTIONS="", PGAPPNAME=VERIFICATION,
     )  # fmt: skip
     pages = named_pages(done.stderr)
-    if done.returncode and not (pages and "failure during base backup" in done.stderr):
+    if done.returncode and not (pages and "checksum error occurred" in done.stderr):
         raise NoAnswer(postgres.reason(done.stderr))
     return pages
 
