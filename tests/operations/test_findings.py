@@ -2,6 +2,7 @@
 
 import re
 import struct
+from pathlib import Path
 
 import pytest
 
@@ -94,7 +95,14 @@ def test_sessions_are_named_without_a_connection() -> None:
 @pytest.mark.parametrize("quote", ['"', ""], ids=["18", "17"])
 def test_a_damaged_page_is_read_from_the_log(quote: str) -> None:
     line = f"ERROR:  invalid page in block 100 of relation {quote}base/5/16400{quote}"
-    assert verification.named_pages(line) == [("base/5/16400", 100)]
+    assert verification.named_pages("/none", line) == [("base/5/16400", 100)]
+
+
+def test_a_damaged_page_in_a_tablespace(tmp_path: Path) -> None:
+    (tmp_path / "pg_tblspc").mkdir()
+    (tmp_path / "pg_tblspc/7").symlink_to("/srv/a b")
+    line = 'checksum verification failed in file "/srv/a b/PG_17_2/5/9.1", block 3: calculated'
+    assert verification.named_pages(str(tmp_path), line) == [("pg_tblspc/7/PG_17_2/5/9.1", 3)]
 
 
 @pytest.mark.parametrize(

@@ -42,7 +42,7 @@ def findings(settings: Settings, databases: Sequence[Database]) -> Iterator[Find
     for each in databases:
         if each.last_failure > result.finished:
             log = journal.read(each.last_failure - journal.SECONDS, each.last_failure)
-            pages += (logged := verification.named_pages(log))
+            pages += (logged := verification.named_pages(settings.data_dir, log))
             if not logged:
                 yield Finding(
                     "pages", "damage", "failed", "a page", "a query has read a damaged page",

@@ -70,8 +70,11 @@ def fingerprint(settings: Settings, page: Page) -> str:
         return MISSING
 
 
-def named_pages(messages: str) -> list[Page]:
+def named_pages(data_dir: str, messages: str) -> list[Page]:
     """Return the damaged pages that messages of PostgreSQL name."""
+    for link in Path(data_dir).glob("pg_tblspc/*"):
+        if link.is_symlink():  # a base backup names its target
+            messages = messages.replace(f'"{link.readlink()}/PG_', f'"./pg_tblspc/{link.name}/PG_')
     path = r"(?P<path>(?:base|global|pg_tblspc)/[\w/]+(?:\.\d+)?)"
     patterns = (
         rf'(?:checksum verification failed|verify checksum) in file "\./{path}", block (?P<n>\d+)',
@@ -87,7 +90,7 @@ def _wrong_checksums(settings: Settings) -> list[Page]:
          "--checkpoint=fast", f"--max-rate={settings.mib_per_second}M", "--username=replicator"],
         seconds=None, PGOPTIONS="", PGAPPNAME=VERIFICATION,
     )  # fmt: skip
-    pages = named_pages(done.stderr)
+    pages = named_pages(settings.data_dir, done.stderr)
     if done.returncode and not (pages and "checksum error occurred" in done.stderr):
         raise NoAnswer(postgres.reason(done.stderr))
     return pages
