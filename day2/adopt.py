@@ -4,7 +4,7 @@
     pyinfra inventory.py day2/adopt.py -y --data confirm=<cluster name>
     pyinfra inventory.py deploy.py -y                        # adds replicas, backups and the rest
 
-The old service keeps running while the hosts get their packages, certificates and etcd. The data
+Packages, parameters and SSH logins are tried before the old services change in any way. The data
 stays where it is. If a run is interrupted, the same command continues it. day2/adopt_undo.py
 returns to the old service.
 """

@@ -11,6 +11,10 @@ from facts import Fact
 
 # Every file that this project writes contains this.
 HEADER = "Managed by pgha"
+# Python searches these before the directories of packages. No packaged Patroni uses 3.9 or older.
+PIP_PATRONI = [
+    f"{root}/lib*/python3.??/*-packages/patroni" for root in ("/usr/local", "~postgres/.local")
+]
 SCRIPT = """
 # Sets unit to the last service in the path of a control group.
 find_unit() {{
@@ -36,6 +40,7 @@ for file in {files}; do
   if [ ! -s "$file" ] || grep -q '{header}' "$file" || is_unmodified "$file"; then continue; fi
   echo "file $file"
 done
+for path in {overrides}; do [ ! -e "$path" ] || echo "override $path"; done
 getent passwd postgres | cut -d : -f 6,7 | sed 's/^/postgres /'
 echo end
 """
@@ -46,11 +51,13 @@ class Foreign(TypedDict):
 
     + listeners: by port, the unit that listens there, "" for a program that is no unit
     + files: configuration files that are neither this project's nor unmodified ones of a package
+    + overrides: the paths that match these patterns, whatever they contain
     + postgres: home directory and shell of the user postgres, "" if there is none
     """
 
     listeners: dict[int, str]
     files: list[str]
+    overrides: list[str]
     postgres: str
 
 
@@ -58,15 +65,20 @@ class ForeignSoftware(Fact[Foreign | None]):
     """Return who uses ports and configuration files that this project needs."""
 
     @override
-    def command(self, ports: Sequence[int], files: Sequence[str]) -> StringCommand:
+    def command(
+        self, ports: Sequence[int], files: Sequence[str], overrides: Sequence[str] = ()
+    ) -> StringCommand:
         script = SCRIPT.format(
-            ports=" ".join(map(str, ports)), files=" ".join(map(shlex.quote, files)), header=HEADER
+            ports=" ".join(map(str, ports)),
+            files=" ".join(map(shlex.quote, files)),
+            header=HEADER,
+            overrides=" ".join(overrides),
         )
         return StringCommand(script.strip())
 
     @override
     def process(self, output: list[str]) -> Foreign:
-        foreign = Foreign(listeners={}, files=[], postgres="")
+        foreign = Foreign(listeners={}, files=[], overrides=[], postgres="")
         for line in output:
             kind, _, rest = line.partition(" ")
             if kind == "port":
@@ -74,6 +86,8 @@ class ForeignSoftware(Fact[Foreign | None]):
                 foreign["listeners"][int(port)] = user
             elif kind == "file":
                 foreign["files"].append(rest)
+            elif kind == "override":
+                foreign["overrides"].append(rest)
             elif kind == "postgres":
                 foreign["postgres"] = rest
         return foreign

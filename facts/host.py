@@ -23,6 +23,7 @@ class HostInfo(TypedDict):
     + keeps_time: whether a time service other than chrony runs
     + ssh_port: the host's port that this connection uses, 0 if it does not use SSH
     + postgres_uid: of the user postgres, 0 if there is none yet
+    + postgres_home: "" unless this user owns its home directory
     + addresses: its IPv4 addresses except for loopback, empty if `ip` is not installed
     + cores: 1 if unknown
     + clock: in seconds since the epoch
@@ -34,6 +35,7 @@ class HostInfo(TypedDict):
     keeps_time: bool
     ssh_port: int
     postgres_uid: int
+    postgres_home: str
     addresses: list[str]
     cores: int
     clock: int
@@ -53,6 +55,7 @@ class HostIdentity(Fact[HostInfo | None]):
             ' echo "pgha_cores=$(nproc 2>/dev/null)";'
             ' echo "pgha_clock=$(date +%s)";'
             ' echo "pgha_postgres_uid=$(id -u postgres 2>/dev/null)";'
+            ' echo "pgha_postgres_home=$(find -H ~postgres -prune -user postgres 2>/dev/null)";'
             # On Enterprise Linux, `ip` is in /usr/sbin, which a user's PATH may lack.
             ' echo "pgha_addresses=$(PATH="$PATH:/usr/sbin" ip -4 -o addr show 2>/dev/null'
             ' | awk \'{ sub("/.*", "", $4); printf "%s,", $4 }\')";'
@@ -71,6 +74,7 @@ class HostIdentity(Fact[HostInfo | None]):
             keeps_time=values.pop("pgha_time", "") != "",
             ssh_port=int(values.pop("pgha_ssh_port", "") or 0),
             postgres_uid=int(values.pop("pgha_postgres_uid", "") or 0),
+            postgres_home=values.pop("pgha_postgres_home", "").rstrip("/"),
             container="" if container == "none" else container,
             cores=int(values.pop("pgha_cores", "") or 1),
             clock=int(values.pop("pgha_clock", "") or 0),

@@ -10,7 +10,9 @@ from pyinfra.api import StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.procedures.adopt import DIRECTORY, OldHost, OldMember
+from facts.as_owner import AS_OWNER
+from facts.foreign import PIP_PATRONI
+from pgha.procedures.adopt import DIRECTORY, ROUTERS, Connection, OldHost, OldMember
 
 # Commands and connection strings can contain passwords, so their values stay on the host.
 QUERY = r"""
@@ -53,6 +55,20 @@ ls {DIRECTORY} 2>/dev/null | sed 's/^/flag /'
 (. /etc/os-release; echo "release $ID ${{VERSION_CODENAME:-${{VERSION_ID%%.*}}}}")
 locale -a | sed 's/^/locale /'
 ss -Hlntp | sed 's/^/listener /'
+ss -Hnt state established | awk '{{ sub(":[0-9]+$", "", $4); print "connection", $3, $4 }}' | sort -u
+pgrep -lx '{"|".join(ROUTERS)}' | sed 's/^[0-9]*/router/' | sort -u
+command -v tar | sed 's/^/tar /'
+grep -rqsE '^[^#]*-pgdg' /etc/apt/sources.list* && echo 'source pgdg'
+for path in {" ".join(f"{path} {path}-[0-9]*-info" for path in PIP_PATRONI)}; do
+  [ ! -e "$path" ] || echo "pip $path"
+done
+configs='/etc/pgbackrest.conf /etc/pgbackrest/pgbackrest.conf /etc/pgbackrest/conf.d/*.conf'
+for file in $configs; do as_owner grep -hs '^\[' "$file"; done |
+  sed -n '/^.global/d; s/^.\([A-Za-z0-9_.-]*\)].*/\1/p' | sort -u | while read -r stanza; do
+  echo stanza "$stanza" $(postgres timeout 20 pgbackrest --stanza="$stanza" --output=json info |
+    grep -o '"system-id":[0-9]*' | cut -d : -f 2)
+done
+as_owner ls "$repository/archive" 2>/dev/null | sed 's/^/archive /'
 for unit in etcd haproxy pgbouncer keepalived firewalld; do
   systemctl -q is-active $unit && echo "active $unit"
 done
@@ -90,14 +106,18 @@ if [ -n "${{pid-}}" ]; then
 fi
 echo end
 """  # noqa: E501
+PIP_PATH = re.compile(r"/[\w/.-]+-packages/patroni[\w.+-]*")
 
 
 class HostBeforeAdoption(Fact[OldHost | None]):
-    """Return what runs on a host that another tool or a person has set up."""
+    """Return what runs on a host that another tool or a person has set up.
+
+    + repository: the directory for the cluster's backups
+    """
 
     @override
-    def command(self) -> StringCommand:
-        return StringCommand(SCRIPT.strip())
+    def command(self, repository: str) -> StringCommand:
+        return StringCommand(f"{AS_OWNER}repository={shlex.quote(repository)}{SCRIPT.rstrip()}")
 
     @override
     def process(self, output: list[str]) -> OldHost | None:
@@ -113,6 +133,14 @@ class HostBeforeAdoption(Fact[OldHost | None]):
             release="".join(values["release"]),
             locales=values["locale"],
             listeners=dict(filter(None, map(_listener, values["listener"]))),
+            connections=[*map(_connection, values["connection"])],
+            routers=values["router"],
+            has_tar=bool(values["tar"]),
+            has_pgdg=bool(values["source"]),
+            # They become words of a script that root runs.
+            from_pip=[path for path in values["pip"] if PIP_PATH.fullmatch(path)],
+            stanzas={name: systems for name, *systems in map(str.split, values["stanza"])},
+            archives=values["archive"],
             active=values["active"],
             virtual_ips=re.findall(r"\b\d+\.\d+\.\d+\.\d+\b", " ".join(values["keepalived"])),
             packages=values["package"],
@@ -125,6 +153,29 @@ class HostBeforeAdoption(Fact[OldHost | None]):
             members=[OldMember(address=a, name=n, state=s) for a, n, s in members] or None,
             is_paused=bool(values["paused"]),
         )
+
+
+class PatroniVersion(Fact[str]):
+    """Return what the packaged program prints as its version, or its error."""
+
+    default = str
+
+    @override
+    def command(self) -> StringCommand:
+        return StringCommand(
+            "cd / && runuser -u postgres -- /usr/bin/patroni --version 2>&1 || true"
+        )
+
+    @override
+    def process(self, output: list[str]) -> str:
+        return output[-1]
+
+
+def _connection(line: str) -> Connection:
+    """Parse "[::ffff:192.0.2.11]:5432 [::ffff:192.0.2.7]"."""
+    local, client = re.sub(r"[][]|::ffff:|%[\w.-]+", "", line).split()
+    address, _, port = local.rpartition(":")
+    return Connection(client, address, int(port))
 
 
 def _listener(line: str) -> tuple[int, str] | None:

@@ -1,7 +1,7 @@
 """SSH keys of the user postgres and of the host, read over pyinfra's trusted connection."""
 
 import shlex
-from typing import TypedDict
+from typing import NotRequired, TypedDict
 
 from pyinfra.api import StringCommand
 from typing_extensions import override
@@ -14,6 +14,7 @@ class Keys(TypedDict):
     """Public keys, and the lines of the trust files; `public_key` is "" if there is none yet."""
 
     public_key: str
+    rsa_key: NotRequired[str]  # of another tool; ssh offers it first
     host_keys: list[str]
     authorized_keys: list[str]
     known_hosts: list[str]
@@ -27,7 +28,7 @@ class SshKeys(Fact[Keys | None]):
         # The host's keys are public, so that postgres can read them, too.
         script = (
             'cd "$0" 2>/dev/null || cd /;'
-            " for file in id_ed25519.pub id_ecdsa.pub authorized_keys known_hosts"
+            " for file in id_ed25519.pub id_ecdsa.pub id_rsa.pub authorized_keys known_hosts"
             " /etc/ssh/ssh_host_ed25519_key.pub /etc/ssh/ssh_host_ecdsa_key.pub"
             # The RSA key, too: ssh would otherwise add it to known_hosts later (UpdateHostKeys).
             " /etc/ssh/ssh_host_rsa_key.pub; do"
@@ -46,6 +47,8 @@ class SshKeys(Fact[Keys | None]):
                 keys[file].append(text)  # type: ignore[literal-required]  # it is one of the two
             elif file.startswith("/etc/ssh/"):
                 keys["host_keys"].append(" ".join(text.split()[:2]))
+            elif file == "id_rsa.pub":
+                keys["rsa_key"] = " ".join(text.split()[:2])
             elif file.startswith("id_") and not keys["public_key"]:
                 keys["public_key"] = " ".join(text.split()[:2])
         return keys

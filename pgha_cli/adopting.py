@@ -4,6 +4,7 @@ import runpy
 import shlex
 import subprocess
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -15,9 +16,11 @@ from operations.util import files
 from pgha.errors import ClusterError
 from pgha.inventory import examples, is_host_address
 from pgha.procedures.adopt import OldHost, refusals
-from pgha.procedures.adopt.settings import settings
+from pgha.procedures.adopt.settings import beside_backups, settings
 from pgha.settings.literals import wrapped
-from pgha_cli import new
+from pgha_cli import PROJECT, new
+
+REPOSITORY = runpy.run_path(str(PROJECT / "group_data/all.py"))["pgbackrest_repository_path"]
 
 
 def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: bool) -> list[Path]:
@@ -44,6 +47,7 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
     file = folder / "group_data" / "all.py"
     values = {
         "clients": runpy.run_path(str(file))["cluster_client_networks"],
+        "repository": _repository_path(folder, user),
         **settings(old, server),
     }
     literals = {name: wrapped(value) for name, value in values.items()}
@@ -52,9 +56,18 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
     return paths
 
 
+def _repository_path(folder: Path, user: str) -> str:
+    """Return the default, unless the repository host has old backups there."""
+    ((_, data),) = runpy.run_path(str(folder / "inventory.py"))["pgbackrest"]
+    with suppress(ClusterError):  # the preview follows, and reports it
+        if _read(data["ssh_hostname"], user)["archives"]:
+            return beside_backups(REPOSITORY)
+    return str(REPOSITORY)
+
+
 def _read(address: str, user: str) -> OldHost:
     fact = HostBeforeAdoption()
-    command = f"sudo -n {MARKING_SHELL} -c {shlex.quote(str(fact.command()))}"
+    command = f"sudo -n {MARKING_SHELL} -c {shlex.quote(str(fact.command(REPOSITORY)))}"
     done = subprocess.run(
         ["ssh", "-T", "-o", f"ConnectTimeout={sessions.CONNECT_SECONDS}",
          "-o", "StrictHostKeyChecking=accept-new", "-l", user, address, command],

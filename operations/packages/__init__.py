@@ -7,9 +7,9 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError
 
-from facts.packages import AvailablePackages, HeldPackages, InstalledPackages
+from facts.packages import AvailablePackages, HeldPackages, InstalledPackages, PackageUpdates
 from facts.together import Request
-from operations import Commands, operation, record
+from operations import Commands, operation, record, run
 from operations.packages import apt, diversions, dnf, footprint, side_effects
 from operations.util.reading import read
 from pgha import metrics
@@ -37,8 +37,7 @@ OR_HINT = (
 
 def deploy(node: Node) -> None:
     names = needed(node)
-    installed = versions(node, node.name)
-    footprint.note(node=node, names=names, missing=[n for n in names if n not in installed])
+    footprint.note(node=node, names=names, missing=missing_here(node))
     install(node=node, names=names)
     if node.platform.is_debian:
         diversions.divert(names=names)
@@ -66,6 +65,11 @@ def needed(node: Node) -> list[str]:
         ),
         *(node.cluster.postgresql.packages if node.uses_pgbackrest else ()),
     ]
+
+
+def missing_here(node: Node) -> list[str]:
+    installed = versions(node, node.name)
+    return [name for name in needed(node) if name not in installed]
 
 
 def request(node: Node) -> Request:
@@ -103,20 +107,31 @@ def install(node: Node, names: list[str]) -> Commands:
     source = node.cluster.packages.source
     old_source = record.applied.get(node.name, Record()).settings.get("packages_source", source)
     tool = apt if node.platform.is_debian else dnf
+    if run.is_preview() and run.task().name == "deploy":
+        preview(node, missing)
     if missing or old_source != source:  # an upgrade uses the repositories, too
         yield from tool.add_repositories(node)
     if not missing:
         host.noop("already installed")
         return
     if state.is_executing:
-        _refuse_unavailable(node, missing)
-        if node.platform.is_debian:
-            side_effects.check(node, missing)
-    yield from tool.install(missing, OR_HINT)
+        refuse_unavailable(node, missing)
+    yield from tool.install(dnf.for_server(missing, installed), OR_HINT)
 
 
-def _refuse_unavailable(node: Node, missing: list[str]) -> None:
-    """Refuse (ClusterError) to install anything if a package is too old or unknown."""
+def preview(node: Node, missing: list[str]) -> None:
+    """Refuse (ClusterError) what `install` would, if this host has its repositories already."""
+    if missing and node.platform.is_debian and apt.has_repositories(node):
+        if read(PackageUpdates, family="debian", refresh=f"{apt.APT} apt update") is None:
+            raise ClusterError(
+                f"could not update the package lists of {node.name}",
+                "`sudo apt-get update` there shows why.",
+            )
+        refuse_unavailable(node, missing)
+
+
+def refuse_unavailable(node: Node, missing: list[str]) -> None:
+    """Refuse (ClusterError) to install anything if a package is too old, unknown or conflicts."""
     platform = node.platform
     available = read(AvailablePackages, family=platform.family, names=missing)
     refuse_old(node.name, platform, available)
@@ -134,6 +149,8 @@ def _refuse_unavailable(node: Node, missing: list[str]) -> None:
             f"the package repositories of {node.name} do not have {', '.join(unknown)}",
             "Correct packages_source, or the names in postgresql_packages.",
         )
+    if platform.is_debian:
+        side_effects.check(node, missing)
 
 
 @operation("Hold package versions")
@@ -154,6 +171,11 @@ def hold(node: Node, names: list[str]) -> Commands:
 
 @operation("Compare pgBackRest versions")
 def require_same_pgbackrest(node: Node) -> None:
+    refuse_other_pgbackrest(node)
+    host.noop("the repository host has no other version")
+
+
+def refuse_other_pgbackrest(node: Node) -> None:
     """Refuse to continue if the repository host has another version of pgBackRest.
 
     pgBackRest only communicates with its own version.
@@ -170,4 +192,3 @@ def require_same_pgbackrest(node: Node) -> None:
             "Install the same version on all hosts."
             ' See "pgBackRest differs between hosts" in docs/upgrades.md.',
         )
-    host.noop(f"pgBackRest is {version} here and {other or 'unknown'} on the repository host")

@@ -79,3 +79,18 @@ def _enable_builder(release: str) -> str:
         f" ol) dnf config-manager --set-enabled ol{release}_codeready_builder;;"
         f" *) dnf config-manager --set-enabled {builder};; esac"
     )
+
+
+def download(names: list[str], or_hint: str) -> StringCommand:
+    """Return the command that downloads packages, and tests their signatures and conflicts."""
+    test = "dnf -y -q --setopt=keepcache=1 --setopt=tsflags=test install"
+    return StringCommand(test, *map(QuoteString, names), or_hint)
+
+
+def for_server(names: list[str], installed: dict[str, str]) -> list[str]:
+    """Return the names, with the version of the installed server for its contrib package.
+
+    The newest one needs exactly its own server. dnf would upgrade that, which restarts it.
+    """
+    servers = {n: installed.get(n.replace("-contrib", "-server")) for n in names if "-contrib" in n}
+    return [f"{name}-{servers[name]}" if servers.get(name) else name for name in names]

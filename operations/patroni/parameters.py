@@ -48,14 +48,14 @@ def refuse_invalid(node: Node, live: Mapping[str, Any], applied: Record) -> None
     if not new and _has_new_rules(node, applied):
         new = dict(old)
     if new:
-        if not _require_start(node, node.name, new):
+        if not require_start(node, node.name, new):
             return  # `test` follows when PostgreSQL is installed
         _require_for_data(node, node.name, old, new)
         if run.first_of(node.cluster.postgres_members):
             active = run.active_hosts()
             for member in node.cluster.postgres_members:
                 if member.name not in active:
-                    _require_start(node, member.name, new)
+                    require_start(node, member.name, new)
                     _require_for_data(node, member.name, old, new)
     if complete in ({}, new):
         _tested().add(node.name)
@@ -68,7 +68,7 @@ def test(node: Node) -> None:
         host.noop("already tested")
         return
     parameters = patroni_config.parameters(node.cluster)
-    if not _require_start(node, node.name, parameters):
+    if not require_start(node, node.name, parameters):
         raise ClusterError(
             f"PostgreSQL is not installed on {node.name}", 'Include the phase "packages", too.'
         )
@@ -81,15 +81,21 @@ def _has_new_rules(node: Node, applied: Record) -> bool:
     return any(applied.settings.get(name) != wanted[name] for name in names)
 
 
-def _require_start(node: Node, name: str, parameters: Mapping[str, Any]) -> bool:
+def require_start(
+    node: Node, name: str, parameters: Mapping[str, Any], has_rules: bool = True
+) -> bool:
     """Raise ClusterError if PostgreSQL does not start on the host `name`.
 
     Returns False if PostgreSQL is not installed there, or if the host is unreachable.
+
+    + has_rules: also test pg_hba.conf
     """
     bin_dir, port = node.platform.postgresql_bin, node.cluster.postgresql.port
     if "ssl_ca_file" in parameters:  # a later phase writes the file with the CAs of two sites
         parameters = {**parameters, "ssl_ca_file": CA_FILE}
-    script = start_script(bin_dir, port, parameters, access.pg_hba(node.cluster))
+    script = start_script(
+        bin_dir, port, parameters, access.pg_hba(node.cluster) if has_rules else ()
+    )
     stdin = StringIO(script)
     start = read_if_up(TemporaryInstance, name, fresh=True, bin_dir=bin_dir, _stdin=stdin)
     if start is None:

@@ -27,6 +27,7 @@ from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 
 CONFIG, SPOOL = "/etc/pgbackrest.conf", "/var/spool/pgbackrest"
+CONFIG_DIRECTORY = "/etc/pgbackrest"  # of other tools; pgBackRest prefers it to CONFIG
 DATABASE_CONF, PUSH_CONFIG = "pgbackrest/database.conf.j2", "/etc/pgha/pgbackrest-push"
 SERVER = "pgbackrest-server.service"
 SERVER_UNIT = f"{UNITS}/{SERVER}"

@@ -124,7 +124,7 @@ def _refuse_unsafe(node: Node, applied: Record, new: Secrets) -> None:
     if run.includes_phase("pgbackrest"):
         changes.refuse_partial_repositories(node, applied)
     environment.refuse(node, _read(environment.request(node)))
-    other_software.refuse(node, _read(other_software.request(node)))
+    other_software.refuse(node, _read(other_software.request(node)), bool(applied.settings))
     if node.is_postgres:
         directory = _read(data.request(node))
         site.refuse_deploy(node, load_secrets(), directory["data"] == "cluster")

@@ -205,7 +205,7 @@ def _identify(this_host: Host) -> Node:
     return Node(
         replace(cluster, has_pgbouncer_exporter=platform.system.has_pgbouncer_exporter),
         this_host,
-        platform,
+        replace(platform, home=info["postgres_home"]),
         cores=info["cores"],
         clock_ahead=info["clock"] - time.time(),
         in_container=bool(info["container"]),

@@ -1,12 +1,17 @@
 """Refuse to touch what this project has not created: other services, their files and accounts."""
 
-from facts.foreign import Foreign, ForeignSoftware
+import shlex
+
+from facts.foreign import PIP_PATRONI, Foreign, ForeignSoftware
 from facts.together import Request
 from operations.haproxy import CONFIG as HAPROXY_CONFIG
 from operations.keepalived import CONFIG as KEEPALIVED_CONFIG
 from operations.monitoring.server import CONFIG as PROMETHEUS_CONFIG
 from operations.pgbackrest.hosts import CONFIG as PGBACKREST_CONFIG
+from operations.pgbackrest.hosts import CONFIG_DIRECTORY as PGBACKREST_DIRECTORY
 from operations.pgbouncer import CONFIG as PGBOUNCER_CONFIG
+from operations.preflight.environment import UNUSABLE
+from operations.util.screen import tell
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT, PURPOSES
@@ -30,10 +35,14 @@ ELSEWHERE = "Nothing was changed. Use another host"
 
 def request(node: Node) -> Request:
     """Return the fact to read for `refuse`."""
-    return ForeignSoftware, {"ports": [*_ports(node)], "files": _config_files(node)}
+    return ForeignSoftware, {
+        "ports": [*_ports(node)],
+        "files": _config_files(node),
+        "overrides": _overrides(node),
+    }
 
 
-def refuse(node: Node, foreign: Foreign) -> None:
+def refuse(node: Node, foreign: Foreign, is_deployed: bool = False) -> None:
     """Raise ClusterError if a deploy would get in the way of other software on this host."""
     units = UNITS | {
         purpose: f"{node.platform.exporter(name)}.service" for name, purpose in PURPOSES.items()
@@ -55,19 +64,50 @@ def refuse(node: Node, foreign: Foreign) -> None:
             f"{path} on {node.name} was not written by this project, and a deploy would replace it",
             f"{ELSEWHERE}. If that file is not needed, remove it.",
         )
+    _refuse_overrides(node, foreign["overrides"], is_deployed)
     home, _, shell = foreign["postgres"].partition(":")
-    expected = node.platform.postgres_home
-    if node.uses_pgbackrest and home and home != expected:
-        raise ClusterError(
-            f"the home directory of the user postgres on {node.name} is {home}, not {expected}",
-            f"{ELSEWHERE}, or run `usermod --home {expected} postgres` there.",
-        )
+    if node.uses_pgbackrest and home:
+        _require_usable_home(node, home.rstrip("/"))
     is_over_ssh = node.host.has_backup_peers and node.cluster.pgbackrest.transport == "ssh"
     if is_over_ssh and shell.endswith(("/nologin", "/false")):
         raise ClusterError(
             f"the user postgres on {node.name} has the shell {shell}, so no SSH login is possible",
             f"{ELSEWHERE}, or run `usermod --shell /bin/bash postgres` there.",
         )
+
+
+def _require_usable_home(node: Node, home: str) -> None:
+    """Patroni writes a file there, which has to survive when the data is re-created."""
+    unusable = (*UNUSABLE, node.cluster.postgresql.data_dir)
+    is_inside = any(f"{home}/".startswith(f"{directory}/") for directory in unusable)
+    if is_inside or home != node.platform.postgres_home or shlex.quote(home) != home:
+        usual = node.platform.default_home
+        raise ClusterError(
+            f"the home directory of the user postgres on {node.name} is {home or '/'}, which the"
+            " services cannot use",
+            f"{ELSEWHERE}, or change it to {usual} with `sudo vipw` there, and copy .ssh to it."
+            " Unlike usermod, that works while PostgreSQL runs.",
+        )
+
+
+def _refuse_overrides(node: Node, paths: list[str], is_deployed: bool) -> None:
+    """A running cluster may have them on purpose, and must still get urgent changes."""
+    for path in paths:
+        if path.startswith(PGBACKREST_DIRECTORY):
+            problem = f"{path} on {node.name} overrides the cluster's {PGBACKREST_CONFIG}"
+            hint = "Move it away, unless other backups need it."
+        else:
+            problem = f"{path} on {node.name} would run instead of the packaged Patroni"
+            hint = "Uninstall it with pip."
+        if not is_deployed:
+            raise ClusterError(problem, f"Nothing was changed. {hint}")
+        tell(f"Warning: {problem}. {hint}")
+
+
+def _overrides(node: Node) -> list[str]:
+    """Return the patterns of what a program would use instead of the cluster's own files."""
+    configs = [f"{PGBACKREST_DIRECTORY}/{name}" for name in ("pgbackrest.conf", "conf.d/*.conf")]
+    return [*configs * node.uses_pgbackrest, *PIP_PATRONI * node.is_postgres]
 
 
 def _ports(node: Node) -> dict[int, str]:

@@ -26,6 +26,7 @@ from operations.util import files, selinux
 from operations.util.errors import readable, report_errors
 from operations.util.files import Directory, File
 from operations.util.reading import read
+from operations.util.screen import say
 from pgha.cluster import SSH_PORT, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
@@ -105,6 +106,11 @@ def exchange_keys(node: Node, peers: list[Host], replaced: list[str]) -> Command
             known_hosts += pinned
             ports[peer.address] = _pinned_port(pinned)
             continue
+        if _unfiltered(own["authorized_keys"], keys) and run.task().name != "adopt":
+            say(
+                f"Warning: postgres of {peer.name} is not limited to pgBackRest here. Delete the"
+                f" line with its key and without {MARKER} in ~postgres/.ssh/authorized_keys"
+            )
         # The port that sshd listens on; this machine may connect to a forwarded one.
         info = read(HostIdentity, on=peer.name, _sudo=False)
         port = ports[peer.address] = (info["ssh_port"] if info else 0) or SSH_PORT
@@ -142,6 +148,34 @@ def revoke(node: Node) -> Commands:
         yield StringCommand("rm -f", *map(QuoteString, obsolete))
     if not (shortened or obsolete):
         host.noop("there is no SSH trust to revoke")
+
+
+@operation("Remove other lines for the same SSH keys")
+def remove_unfiltered(node: Node) -> Commands:
+    """Leave the peers only their filtered logins. Old backups have needed the others until now."""
+    lines = _read_keys(node)["authorized_keys"]
+    peers = (
+        read_keys_of(each.name, node.platform) for each in node.cluster.backup_peers(node.host)
+    )
+    unfiltered = [line for keys in peers if keys for line in _unfiltered(lines, keys)]
+    if not unfiltered:
+        host.noop("the peers have no other logins")
+        return
+    kept = [line for line in lines if line not in unfiltered]
+    yield from files.write([_key_file(node.platform, "authorized_keys", kept)])
+
+
+def _unfiltered(authorized: list[str], peer: Keys) -> list[str]:
+    """Return the lines of others for a peer's keys. sshd uses the first line that matches."""
+    keys = {key.split()[-1] for key in (peer["public_key"], peer.get("rsa_key")) if key}
+    active = (line for line in _unmarked(authorized) if not line.lstrip().startswith("#"))
+    return [line for line in active if keys.intersection(line.split())]
+
+
+def read_keys_of(name: str, platform: Platform) -> Keys | None:
+    """Return the keys of a host, whose postgres may have another home directory (ConnectError)."""
+    info = read(HostIdentity, on=name, _sudo=False)
+    return read(SshKeys, on=name, home=(info and info["postgres_home"]) or platform.default_home)
 
 
 def _read_keys(node: Node) -> Keys:
@@ -187,7 +221,7 @@ def _files(
 def _keys_of(peer: Host, platform: Platform, pinned: list[str], replaced: list[str]) -> Keys | None:
     """Return a peer's keys; None if it cannot be reached, or creates its key later in this run."""
     try:
-        keys = read(SshKeys, on=peer.name, home=platform.postgres_home)
+        keys = read_keys_of(peer.name, platform)
     except ConnectError:
         logger.warning(
             "%scould not connect to %s: its SSH keys are left unchanged",

@@ -1,7 +1,7 @@
 """The supported operating systems, and their differences: packages, paths and unit names."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Literal
 
@@ -67,11 +67,13 @@ class Platform:
 
     + family: "debian" (Debian, Ubuntu) or "el" (Rocky, AlmaLinux, RHEL)
     + release: a key of RELEASES, or the code name of a release that is not listed
+    + home: of this host's user postgres, "" if there is none yet
     """
 
     family: Literal["debian", "el"]
     release: str
     postgresql_version: int
+    home: str = field(default="", compare=False)
 
     @property
     def is_debian(self) -> bool:
@@ -102,6 +104,10 @@ class Platform:
 
     @property
     def postgres_home(self) -> str:
+        return self.home or self.default_home
+
+    @property
+    def default_home(self) -> str:
         return "/var/lib/postgresql" if self.is_debian else "/var/lib/pgsql"
 
     @property

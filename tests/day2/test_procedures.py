@@ -224,6 +224,9 @@ def test_a_cluster_is_destroyed_without_a_failover_and_keeps_its_backups(script:
 def test_an_adoption_prepares_everything_before_its_restart(script: Script) -> None:
     assert_steps(
         script("day2/adopt.py", {"adoption": {}}, confirm="pgha"),
+        f"Install packages: {ALL}",
+        f"Download the packages of the services: {ALL}",
+        "Create Patroni's roles, and pause the old one: node2",
         f"Set the old files aside: {ALL}",
         f"Install packages: {ALL}",
         "Enable etcd authentication: node1",

@@ -1,6 +1,7 @@
 """What in a host's own setup is refused, and what is not."""
 
 import time
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -150,8 +151,37 @@ def test_the_metrics_of_a_deployed_host_are_not_those_of_other_software(
 ) -> None:
     cluster = cluster_with(monitoring_networks=["10.2.0.0/24"])
     node = Node(cluster, cluster.host(host), PLATFORMS["debian"])
-    other_software.refuse(node, Foreign(listeners={port: unit}, files=[], postgres=""))
+    other_software.refuse(
+        node, Foreign(listeners={port: unit}, files=[], overrides=[], postgres="")
+    )
     with pytest.raises(ClusterError, match=f"already listens on port {port}"):
         other_software.refuse(
-            node, Foreign(listeners={port: "shop.service"}, files=[], postgres="")
+            node, Foreign(listeners={port: "shop.service"}, files=[], overrides=[], postgres="")
         )
+
+
+def with_home(home: str) -> tuple[Node, Foreign]:
+    cluster = cluster_with()
+    node = Node(cluster, cluster.host("node1"), replace(PLATFORMS["debian"], home=home))
+    return node, Foreign(listeners={}, files=[], overrides=[], postgres=f"{home}:/bin/bash")
+
+
+@pytest.mark.parametrize("unusable", ["/home/postgres", "/data/pgdata", "/srv/a;b"])
+def test_postgres_keeps_its_home_if_the_services_can_use_it(unusable: str) -> None:
+    other_software.refuse(*with_home("/var/lib/pgsql"))
+    with pytest.raises(ClusterError, match="which the services cannot use"):
+        other_software.refuse(*with_home(unusable))
+
+
+@pytest.mark.parametrize(
+    "path", ["/etc/pgbackrest/pgbackrest.conf", "/usr/local/lib/python3.13/dist-packages/patroni"]
+)
+def test_what_overrides_the_clusters_files_stops_only_a_first_deploy(
+    path: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    node, foreign = with_home(HOME)
+    foreign["overrides"].append(path)
+    with pytest.raises(ClusterError, match=path):
+        other_software.refuse(node, foreign)
+    other_software.refuse(node, foreign, is_deployed=True)
+    assert f"Warning: {path}" in capsys.readouterr().err

@@ -109,7 +109,10 @@ ADDRESSES = {
     "node1": "10.0.0.11",
     "node2": "10.0.0.12",
     "node3": "10.0.0.13",
+    "node4": "10.0.0.14",
+    "node5": "10.0.0.15",
     "haproxy": "10.0.0.31",
+    "haproxy2": "10.0.0.32",
     "pgbackrest": "10.0.0.41",
 }
 _NODE = ("etcd", "postgres")

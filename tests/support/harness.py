@@ -292,7 +292,7 @@ def _inventory(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> Sim
     for host in cluster.hosts:
         facts = case.get("peers", {}).get(host.name, {})
         kind, facts = (Unreachable, {}) if facts == "unreachable" else (FakeHost, facts)
-        facts = {"HostIdentity": {"ssh_port": 22}, **facts}
+        facts = {"HostIdentity": {"ssh_port": 22, "postgres_home": ""}, **facts}
         hosts.setdefault(host.name, kind(host.name, facts, cluster, Outcome()))
     active = {hosts[name] for name in case.get("active", hosts)}
     return SimpleNamespace(get_host=hosts.__getitem__, get_active_hosts=lambda: active)

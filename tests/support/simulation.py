@@ -92,6 +92,10 @@ class Simulation:
     marks: dict[str, str] = field(default_factory=dict)
     moved: dict[str, list[str]] = field(default_factory=dict)
 
+    def lacks(self, _host: str, _fact: Any) -> bool:
+        """Return whether a host does not have what a fact reads yet."""
+        return False
+
     # --- facts: each method has the name of its class -----------------------------------------
 
     def PatroniStatus(self, _: str, urls: dict[str, str]) -> list[PatroniMember]:
@@ -209,6 +213,9 @@ class Simulation:
     def InstalledPackages(self, _: str, **__: Any) -> dict[str, str]:
         return {"pgbackrest": "99", "patroni": "99"}
 
+    def PatroniVersion(self, _: str) -> str:
+        return "patroni 99"
+
     def AvailablePackages(self, _: str, names: list[str], **__: Any) -> dict[str, str]:
         return dict.fromkeys(names, "99")
 
@@ -248,7 +255,7 @@ class Simulation:
             host not in self.stopped, version,
         )  # fmt: skip
 
-    def HostBeforeAdoption(self, host: str) -> Any:
+    def HostBeforeAdoption(self, host: str, **__: Any) -> Any:
         old = adoption.running() if host == self.primary else adoption.bare()
         return {**old, "release": "debian bookworm", "flags": (self.adoption or {}).get(host, [])}
 
@@ -323,9 +330,9 @@ class Simulation:
             self.moved[host] = [old[1]]
 
 
-def install(description: str) -> None:
+def install(description: str, kind: type[Simulation] = Simulation) -> None:
     """Let this process use a simulation, whose state is given as JSON."""
-    simulation = Simulation(**json.loads(description))
+    simulation = kind(**json.loads(description))
     _answer_facts(simulation)
     execute, now, skipped = FakeConnector.run_shell_command, time.monotonic, [0.0]
 
@@ -383,6 +390,8 @@ def _answer_facts(simulation: Simulation) -> None:
         name = self.name.removeprefix(PREFIX)
         if name in simulation.down:
             raise ConnectError("no route to host")
+        if simulation.lacks(name, fact):
+            return fact().default()
         if method := getattr(simulation, fact.__name__, None):
             return method(name, **{key: arguments[key] for key in arguments if key[0] != "_"})
         is_reading.append(name)

@@ -13,10 +13,9 @@ from operations import (
     postgresql,
     run,
     ssh_trust,
-    system,
 )
 from operations.patroni import members, parameters
-from operations.procedures.adopt import steps
+from operations.procedures.adopt import steps, trial
 from operations.procedures.adopt.steps import Adoption
 from operations.secrets import save_secrets
 from operations.tls import certificates
@@ -25,8 +24,9 @@ from pgha.secrets import Secrets
 
 
 def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:
-    """Do everything that the old service does not notice."""
+    """Do everything that the clients of the old service do not notice."""
     save_secrets(node, secrets)
+    trial.deploy(node)
     run.barrier("save the old setup")
     steps.install_script(node, part)
     if part.role == "primary":
@@ -34,17 +34,16 @@ def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:
     steps.step(title="Set the old files aside", argument="set-aside")
     run.barrier("packages")
     packages.deploy(node)
-    run.barrier("system")
-    system.deploy(node)
+    if node.is_postgres:
+        steps.require_packaged_patroni(node=node)
     firewall.configure(node=node, closes=False)
-    run.barrier("ssh_trust")
-    if node.uses_pgbackrest:
-        ssh_trust.deploy(node)
     run.barrier("certificates")
     certificates.issue(node=node, secrets=secrets, renew=False)
     run.barrier("pgbackrest")
     if node.uses_pgbackrest:
         pgbackrest.configure(node, secrets)
+    if node.host.has_backup_peers and node.cluster.pgbackrest.transport == "ssh":
+        ssh_trust.remove_unfiltered(node=node)
     run.barrier("etcd")
     if node.is_etcd:
         etcd.deploy(node, secrets)

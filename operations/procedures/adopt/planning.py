@@ -4,8 +4,10 @@ from facts.foreign import Foreign
 from facts.old_host import HostBeforeAdoption
 from facts.patroni import PatroniStatus
 from operations import packages, preflight, run
+from operations.postgresql import unlogged
 from operations.preflight import changes, data, environment, other_software
 from operations.preflight.confirm import require_confirmation
+from operations.procedures.adopt import trial
 from operations.procedures.adopt.steps import Adoption, replaced_files
 from operations.secrets import secrets_are_new, secrets_to_deploy
 from operations.util import files
@@ -56,9 +58,11 @@ def check() -> tuple[Node, Secrets, Adoption]:
         adoption = Adoption(_role(node, old, primary), old, has_begun=False)
         environment.refuse(node, readable(setup, "the setup"))
         _refuse_other_software(node, old, readable(others, "the other software"))
+        if run.is_preview():
+            trial.preview(node)
     _checked().add(node.name)
     if _checked() >= hosts.keys():
-        _announce(node.cluster, hosts, primary, adoption.has_begun)
+        _announce(node, hosts, primary, adoption.has_begun)
     return node, secrets_to_deploy()[0], adoption
 
 
@@ -66,7 +70,7 @@ def check() -> tuple[Node, Secrets, Adoption]:
 def _read_hosts(cluster: Cluster) -> dict[str, OldHost]:
     hosts = {}
     for host in cluster.hosts:
-        old = read(HostBeforeAdoption, on=host.name)
+        old = read(HostBeforeAdoption, on=host.name, repository=cluster.pgbackrest.repository_path)
         if old is None:
             raise ClusterError(f"could not read {host.name}", "Connect with ssh as this user.")
         hosts[host.name] = old
@@ -98,12 +102,14 @@ def _recorded_role(node: Node, old: OldHost) -> str:
 
 def _refuse_other_software(node: Node, old: OldHost, others: Foreign) -> None:
     """Refuse what a deploy refuses, except for what the adoption replaces."""
-    replaced = [path for paths in replaced_files(node) for path in paths]
+    replaced = [path for paths in replaced_files(node, old) for path in paths]
     listeners = {
         port: unit for port, unit in others["listeners"].items() if not unit or unit != old["unit"]
     }
     remaining = [path for path in others["files"] if path not in replaced]
-    other_software.refuse(node, {**others, "listeners": listeners, "files": remaining})
+    other_software.refuse(
+        node, {**others, "listeners": listeners, "files": remaining, "overrides": []}
+    )
     versions.refuse_old(node.name, node.platform, packages.versions(node, node.name))
     if node.is_postgres and not old["servers"]:
         fact, arguments = data.request(node)
@@ -115,8 +121,8 @@ def _refuse_other_software(node: Node, old: OldHost, others: Foreign) -> None:
             )
 
 
-def _announce(cluster: Cluster, hosts: dict[str, OldHost], primary: str, has_begun: bool) -> None:
-    name = cluster.general.name
+def _announce(node: Node, hosts: dict[str, OldHost], primary: str, has_begun: bool) -> None:
+    cluster, name = node.cluster, node.cluster.general.name
     if has_begun:
         run.echo(f"This continues the adoption of {primary} by cluster {name}.")
         return
@@ -126,6 +132,7 @@ def _announce(cluster: Cluster, hosts: dict[str, OldHost], primary: str, has_beg
     ]
     for heading, items in difference(cluster, hosts, primary, server).items():
         lines += bullets(heading, items)
+    lines += unlogged.warnings(node, primary)
     if run.is_preview():
         run.report(
             "\n".join([*lines, "", f"Nothing was changed. To adopt it, run {command('adopt')}."])
@@ -142,13 +149,14 @@ def check_undo() -> tuple[Node, Adoption]:
     primary = _begun_on(hosts)
     if not primary:
         raise ClusterError("there is no adoption to undo", "Nothing was changed.")
-    _confirm_undo(node.cluster, primary, hosts[primary])
+    _confirm_undo(node, primary, hosts[primary])
     old = hosts[node.name]
     return node, Adoption(_recorded_role(node, old), old, has_begun=True)
 
 
 @once
-def _confirm_undo(cluster: Cluster, primary: str, old: OldHost) -> None:
+def _confirm_undo(node: Node, primary: str, old: OldHost) -> None:
+    cluster = node.cluster
     if "replicated" in old["flags"] and "undoing" not in old["flags"]:
         members = read(PatroniStatus, on=primary, urls=cluster.rest_urls)
         leader = safety.leader(members or [])
@@ -164,4 +172,6 @@ def _confirm_undo(cluster: Cluster, primary: str, old: OldHost) -> None:
         "  - Clients must connect as they did before the adoption.",
         "  - Replicas that the cluster has created are deleted. Its backups stay.",
     ]
+    if "taken" in old["flags"] and "was-active.patroni" in old["flags"]:
+        lines += unlogged.warnings(node, primary)
     require_confirmation(cluster.general.name, lines)

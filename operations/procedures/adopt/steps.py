@@ -12,8 +12,9 @@ from pyinfra import host, state
 from pyinfra.api import StringCommand
 
 from facts.as_owner import AS_OWNER
+from facts.old_host import PatroniVersion
 from facts.pgbackrest import PgbackrestInfo
-from operations import Commands, haproxy, keepalived, operation, pgbouncer, run
+from operations import Commands, haproxy, keepalived, operation, packages, pgbouncer, run
 from operations.firewall import firewalld, nftables
 from operations.patroni import members
 from operations.pgbackrest import hosts, repositories
@@ -21,10 +22,13 @@ from operations.util import files, units
 from operations.util.files import Directory, File
 from operations.util.reading import read
 from pgha.cluster import Node
+from pgha.errors import ClusterError
 from pgha.procedures.adopt import DIRECTORY, NOT_ADOPTED, SCRIPT, OldHost
 from pgha.procedures.adopt.difference import replaced_units
 from pgha.secrets import Secrets
 from pgha.sql import literal
+from pgha.systems.versions import numbers
+from pgha.tasks import command
 
 PROXY_FILES = {
     "haproxy": haproxy.CONFIG, "pgbouncer": pgbouncer.CONFIG, "keepalived": keepalived.CONFIG
@@ -52,7 +56,7 @@ class Adoption:
     is_complete: bool = False
 
 
-def replaced_files(node: Node) -> tuple[list[str], list[str]]:
+def replaced_files(node: Node, old: OldHost) -> tuple[list[str], list[str]]:
     """Return what an adoption removes on a host, and what the cluster overwrites later."""
     platform, names = node.platform, _units(node)
     removed = [f"/etc/systemd/system/{name}.service{end}" for name in names for end in ("", ".d")]
@@ -60,9 +64,13 @@ def replaced_files(node: Node) -> tuple[list[str], list[str]]:
         removed += [platform.etcd_environment, f"{platform.etcd_environment}-start"]
         removed += ["/usr/local/bin/etcdctl"]
     if node.is_postgres:
-        removed += [platform.patroni_config, hosts.CONFIG, "/etc/pgbackrest"]
+        removed += [platform.patroni_config, *old["from_pip"]]
         removed += ["/usr/local/bin/patroni", "/usr/local/bin/patronictl", *members.links(node)]
-    return removed, [path for name, path in PROXY_FILES.items() if name in names]
+    overwritten = [path for name, path in PROXY_FILES.items() if name in names]
+    if node.uses_pgbackrest:
+        removed += [hosts.CONFIG, hosts.CONFIG_DIRECTORY]
+        overwritten += [f"{platform.postgres_home}/.ssh/authorized_keys"]
+    return removed, overwritten
 
 
 def _units(node: Node) -> list[str]:
@@ -95,7 +103,7 @@ def script(node: Node, adoption: Adoption) -> str:
     # Without its file in /etc/postgresql, Debian's tools no longer start or drop this server.
     config_file = old["server"]["running"]["config_file"] if old["server"] and has_data else ""
     configuration = [*(f"{data}/{name}" for name in CONFIGURATION), config_file]
-    removed, overwritten = replaced_files(node)
+    removed, overwritten = replaced_files(node, old)
     slots = [re.sub(r"\W", "_", member.name.lower()) for member in cluster.postgres_members]
     return files.render(
         "adopt/run.j2",
@@ -125,6 +133,19 @@ def script(node: Node, adoption: Adoption) -> str:
 def step(title: str, argument: str) -> Commands:  # noqa: ARG001  # the name of the operation
     """Run a step of templates/adopt/run.j2."""
     yield StringCommand(SCRIPT, argument)
+
+
+@operation("Compare Patroni with its package")
+def require_packaged_patroni(node: Node) -> None:
+    """The configuration follows the version of the package, and upgrades change only that."""
+    running = read(PatroniVersion) if state.is_executing else ""
+    packaged = packages.versions(node, node.name).get("patroni", "")
+    if state.is_executing and numbers(running.removeprefix("patroni ")) != numbers(packaged):
+        raise ClusterError(
+            f"the package of Patroni on {node.name} is {packaged}, but it prints: {running}",
+            f"Uninstall the modules of pip that hide its own, and run `{command('adopt')}` again.",
+        )
+    host.noop("the packaged Patroni starts")
 
 
 @operation("Restart PostgreSQL under Patroni")

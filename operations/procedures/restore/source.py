@@ -7,8 +7,7 @@ from pyinfra.api import FactBase
 
 from facts.archive import ArchivedSegment
 from facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
-from facts.ssh import SshKeys
-from operations import postgresql, run
+from operations import postgresql, run, ssh_trust
 from operations.pgbackrest import repositories
 from operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
 from operations.util.reading import read
@@ -72,7 +71,7 @@ def clone_source(node: Node) -> BackupSource:
     repository = BackupSource(source.label, member.name, source.stanza, config=SOURCE_CONFIG)
     content = repository.read(RestorableBackups)
     if not (content and content["backups"]):
-        keys = read(SshKeys, on=member.name, home=node.platform.postgres_home)
+        keys = ssh_trust.read_keys_of(member.name, node.platform)
         key = (keys and keys["public_key"]) or "<deploy this cluster first to create the key>"
         raise ClusterError(
             f"{member.name} cannot read backups of {repository.name}",

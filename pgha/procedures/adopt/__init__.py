@@ -1,12 +1,22 @@
 """`pgha adopt`: what the hosts have before it, which settings keep that, and what changes."""
 
-from typing import TypedDict
+from typing import NamedTuple, TypedDict
 
 # On each host: the script that takes it over and gives it back, and all that it has replaced.
 DIRECTORY = "/var/lib/pgha-adopt"
 SCRIPT = f"{DIRECTORY}/run"
 # While this file exists, the database hosts are not the cluster's, and deploys are refused.
 NOT_ADOPTED = f"{DIRECTORY}/not-adopted"
+# The programs that lead clients to the primary. The last two follow keys in the old etcd.
+ROUTERS = ("haproxy", "pgbouncer", "pgpool", "pgcat", "odyssey", "vip-manager", "confd")
+
+
+class Connection(NamedTuple):
+    """An open TCP connection to an address and a port of a host."""
+
+    client: str
+    address: str
+    port: int
 
 
 class Rule(TypedDict):
@@ -61,6 +71,11 @@ class OldHost(TypedDict):
     + flags: the files in DIRECTORY, which say how far an adoption or its undo is
     + release: of the operating system
     + listeners: by port, the program that accepts connections from other hosts
+    + routers: those of ROUTERS that run
+    + has_pgdg: apt has PGDG's repository
+    + from_pip: the directories of a Patroni that would hide the packaged one
+    + stanzas: those that pgBackRest's configuration has, with the identifiers of their databases
+    + archives: the stanzas in the directory for the cluster's backups
     + active: those of the units etcd, haproxy, pgbouncer, keepalived and firewalld that run
     + virtual_ips: of keepalived
     + packages: extensions of PostgreSQL
@@ -75,6 +90,13 @@ class OldHost(TypedDict):
     release: str
     locales: list[str]
     listeners: dict[int, str]
+    connections: list[Connection]
+    routers: list[str]
+    has_tar: bool
+    has_pgdg: bool
+    from_pip: list[str]
+    stanzas: dict[str, list[str]]
+    archives: list[str]
     active: list[str]
     virtual_ips: list[str]
     packages: list[str]

@@ -6,7 +6,7 @@ from ipaddress import IPv4Network
 
 from pgha.cluster import Cluster
 from pgha.postgres import patroni_config
-from pgha.procedures.adopt import OldHost, OldServer, Rule
+from pgha.procedures.adopt import OldHost, OldServer, Rule, clients
 from pgha.procedures.adopt.settings import HEALTH, PASSWORD_METHODS, is_replaced, network
 
 UNITS = {
@@ -22,9 +22,15 @@ def difference(
     """Return the lines by heading; no heading is without any."""
     sections = {
         "Hosts": _hosts(cluster, hosts, primary),
-        "Clients that cannot connect afterwards": _locked_out(cluster, server),
+        "Clients that cannot connect afterwards": [
+            *clients.ending(cluster, hosts),
+            *_locked_out(cluster, server),
+        ],
         "Logins": _logins(cluster, primary, server),
-        "Replication and backups": _replication(cluster, hosts[primary], server),
+        "Replication and backups": [
+            *_replication(cluster, hosts[primary], server),
+            *_old_backups(cluster, hosts[cluster.repository.name]),
+        ],
         "Parameters": _parameters(cluster, server),
     }
     return {heading: lines for heading, each in sections.items() if (lines := [*each])}
@@ -32,7 +38,10 @@ def difference(
 
 def _hosts(cluster: Cluster, hosts: Mapping[str, OldHost], primary: str) -> Iterator[str]:
     if hosts[primary]["patronictl"]:
-        yield "The old Patroni is paused first, so there is no failover until the restart."
+        yield (
+            "The old Patroni is paused after a trial of packages and settings. From then until the"
+            " restart, there is no failover."
+        )
     for host in cluster.hosts:
         old, changes = hosts[host.name], []
         if host.is_postgres and old["servers"]:
@@ -40,6 +49,8 @@ def _hosts(cluster: Cluster, hosts: Mapping[str, OldHost], primary: str) -> Iter
             changes.append(f"keeps its data, and restarts as {role} ({old['unit']} is disabled)")
         elif host.is_postgres:
             changes.append("becomes a new replica")
+        if host.is_postgres and old["from_pip"]:
+            changes.append("a package replaces its Patroni from pip")
         if replaced := [
             unit for unit in replaced_units(cluster, host.name) if unit in old["active"]
         ]:
@@ -130,6 +141,16 @@ def _replication(cluster: Cluster, primary: OldHost, server: OldServer) -> Itera
         yield f"Commits {waits} for a replica (cluster_durability)."
     if server["running"]["data_checksums"] == "off":
         yield "The data has no checksums, so backups cannot detect damaged pages."
+
+
+def _old_backups(cluster: Cluster, old: OldHost) -> Iterator[str]:
+    if old["stanzas"]:
+        yield (
+            f"The backups of {_names(old['stanzas'])} stay, but {cluster.repository.name} loses"
+            f" their configuration. New ones go to {cluster.pgbackrest.repository_path}."
+        )
+        if cluster.pgbackrest.transport == "ssh":
+            yield "SSH logins of postgres from and to that host can only run pgBackRest."
 
 
 def _parameters(cluster: Cluster, server: OldServer) -> Iterator[str]:

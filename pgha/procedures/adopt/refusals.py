@@ -5,7 +5,8 @@ from collections.abc import Mapping
 
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.procedures.adopt import OldHost, OldServer
+from pgha.procedures.adopt import OldHost, OldServer, clients
+from pgha.procedures.adopt.settings import beside_backups
 from pgha.systems.platforms import Platform
 
 OLDEST = 17
@@ -76,6 +77,8 @@ def primary_of(cluster: Cluster, platform: Platform, hosts: Mapping[str, OldHost
     _require_members(cluster, hosts[primary])
     for member in cluster.hosts:
         _require_host(cluster, member.name, hosts[member.name], hosts[primary], servers[primary])
+        clients.refuse_routers(member, hosts[member.name], bool(hosts[primary]["patronictl"]))
+    _require_own_repository(cluster, hosts[cluster.repository.name], servers[primary])
     return primary
 
 
@@ -129,6 +132,11 @@ def _require_host(
             f"{name} runs {old['release']}, but the primary runs {primary['release']}",
             "Install the same release on all hosts. Another C library sorts text differently.",
         )
+    if not old["has_tar"]:
+        raise ClusterError(
+            f"{name} lacks tar, with which an adoption saves the old files",
+            "Run `sudo dnf install tar` on all hosts.",  # Debian always has it
+        )
     available = {*map(_normalized, old["locales"])}
     missing = sorted(each for each in server["locales"] if _normalized(each) not in available)
     if missing and (host.is_postgres or host.is_repository):
@@ -149,6 +157,24 @@ def _require_host(
             f"keepalived on {name} has the address {', '.join(old['virtual_ips'])}, and the"
             " cluster's firewall would keep its hosts from agreeing on it",
             "Set haproxy_virtual_ip to it, with its hosts in the group haproxy, or stop it.",
+        )
+
+
+def _require_own_repository(cluster: Cluster, old: OldHost, server: OldServer) -> None:
+    """The cluster takes over pgBackRest on this host, and may delete what is in its directory."""
+    name, path = cluster.repository.name, cluster.pgbackrest.repository_path
+    for stanza, systems in old["stanzas"].items():
+        if server["identifier"] not in systems and (systems or len(old["stanzas"]) > 1):
+            raise ClusterError(
+                f"pgBackRest on {name} has the stanza {stanza}, whose backups would stop",
+                "Use another repository host. If no other database needs this stanza, remove its"
+                " section from pgBackRest's configuration.",
+            )
+    # An adoption that was undone has left the cluster's own stanza.
+    if others := {*old["archives"]} - ({cluster.stanza} if old["flags"] else set()):
+        raise ClusterError(
+            f"{path} on {name} has your old backups of {', '.join(sorted(others))}",
+            f'Add this to group_data/all.py: pgbackrest_repository_path = "{beside_backups(path)}"',
         )
 
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from pgha.procedures.adopt import OldHost, OldServer, Rule
 from pgha.settings.parameters import MANAGED, SETTINGS, is_safe
+from pgha.systems.platforms import RELEASES
 
 # The health checks log in to this database. The users' own ones need not be in the settings.
 HEALTH = "pgha"
@@ -24,7 +25,10 @@ def settings(old: OldHost, server: OldServer) -> dict[str, Any]:
     running, version = server["running"], server["version"]
     own = re.compile(rf"postgresql-{version}-(?!jit$|.*dbgsym$).*|.*_{version}")
     direct = [{"role": "all", "database": "all", "networks": networks(server["rules"])}]
+    release = RELEASES.get(old["release"].rpartition(" ")[2])
+    is_distribution = release and release.postgresql == str(version) and not old["has_pgdg"]
     return {
+        "packages_source": "distribution" if is_distribution else "pgdg",
         "postgresql_version": version,
         "postgresql_port": int(running["port"]),
         "postgresql_data_dir": running["data_directory"].rstrip("/"),
@@ -36,6 +40,11 @@ def settings(old: OldHost, server: OldServer) -> dict[str, Any]:
         "postgresql_roles": {HEALTH: {"login": True}},  # an undo has disabled it
         "postgresql_databases": {HEALTH: {}},
     }  # fmt: skip
+
+
+def beside_backups(path: str) -> str:
+    """Return a directory on the disk of an old repository, which its pgBackRest ignores."""
+    return f"{path}/pgha"
 
 
 def parameters(server: OldServer) -> dict[str, str | int]:

@@ -8,10 +8,11 @@ from typing import Any, cast
 
 import pytest
 
+from operations.packages.dnf import for_server
 from operations.procedures.adopt.steps import Adoption, script
 from pgha.cluster import Node
 from pgha.errors import ClusterError
-from pgha.procedures.adopt import OldHost, OldMember, OldServer, Rule
+from pgha.procedures.adopt import Connection, OldHost, OldMember, OldServer, Rule, clients
 from pgha.procedures.adopt.difference import difference
 from pgha.procedures.adopt.refusals import primary_of
 from pgha.procedures.adopt.settings import settings
@@ -70,6 +71,12 @@ def test_the_primary_may_be_any_member() -> None:
         (hosts(pgbackrest=bare(locales=["C"])), "pgbackrest lacks the locale en_US.UTF-8"),
         (hosts(node2=bare(active=["etcd"])), "nothing to do with this PostgreSQL"),
         (hosts(haproxy=bare(virtual_ips=["10.0.0.30"])), "keepalived on haproxy"),
+        (hosts(haproxy=bare(has_tar=False)), "haproxy lacks tar"),
+        (hosts(node1=running(**PATRONI, routers=["vip-manager"])), "would give up its address"),
+        (hosts(node1=running(**PATRONI, routers=["pgbouncer"])), "Add node1 to the group haproxy"),
+        (hosts(pgbackrest=bare(stanzas={"main": ["1"], "crm": ["2"]})), "has the stanza crm"),
+        (hosts(pgbackrest=bare(stanzas={"main": ["1"], "unread": []})), "has the stanza unread"),
+        (hosts(pgbackrest=bare(archives=["pgha"])), 'path = "/data/pgbackrest/pgha"'),
     ],
 )  # fmt: skip
 def test_an_unsafe_adoption_is_refused(found: dict[str, OldHost], problem: str) -> None:
@@ -101,6 +108,31 @@ def test_the_settings_keep_what_a_cluster_accepts() -> None:
     assert values["postgresql_packages"] == ["postgresql-18-cron"]
     assert cluster_with(**values).direct_client_networks == ("10.1.0.0/16",)
     assert {name: ast.literal_eval(wrapped(value)) for name, value in values.items()} == values
+
+
+def test_a_server_from_the_distribution_keeps_its_packages() -> None:
+    sources = [settings(running(has_pgdg=has), server(version=17)) for has in (False, True)]
+    assert [each["packages_source"] for each in sources] == ["distribution", "pgdg"]
+
+
+def test_contrib_does_not_upgrade_a_running_server() -> None:
+    names = ["patroni", "postgresql18-contrib"]
+    assert for_server(names, {}) == names
+    installed = {"postgresql18-server": "18.1-1PGDG.rhel8"}
+    assert for_server(names, installed) == ["patroni", "postgresql18-contrib-18.1-1PGDG.rhel8"]
+
+
+def test_the_difference_names_the_ways_of_clients_that_end() -> None:
+    direct = [Connection("10.0.0.31", "10.0.0.11", 5432), Connection("10.7.0.1", "10.0.0.9", 5432)]
+    proxied = [Connection(client, "10.0.0.31", 5000) for client in ("10.7.0.2", "192.0.2.7")]
+    proxy = bare(listeners={5000: "haproxy", 5434: "haproxy"}, connections=proxied)
+    found = hosts(node1=running(connections=direct, routers=["pgpool"]), haproxy=proxy)
+    text = " ".join(clients.ending(CLUSTER, found))
+    for part in (
+        "use 10.0.0.9: on node1", "postgresql_access_rules: 10.7.0.1.", "pgpool on node1",
+        "port 5434 (haproxy) on", "cluster_client_networks: 192.0.2.7.",
+    ):  # fmt: skip
+        assert part in text
 
 
 def test_the_difference_names_what_is_lost() -> None:

@@ -3,4 +3,4 @@ facts:
 peers:
   pgbackrest:
     InstalledPackages: {}
-noop: pgBackRest is 2.54-1 here and unknown on the repository host
+noop: the repository host has no other version

@@ -1,4 +1,4 @@
 facts:
   InstalledPackages: {pgbackrest: 2.54-1}
 peers: {pgbackrest: unreachable}
-noop: pgBackRest is 2.54-1 here and unknown on the repository host
+noop: the repository host has no other version

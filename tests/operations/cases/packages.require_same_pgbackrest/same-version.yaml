@@ -3,4 +3,4 @@ facts:
 peers:
   pgbackrest:
     InstalledPackages: {pgbackrest: 2.54-1}
-noop: pgBackRest is 2.54-1 here and 2.54-1 on the repository host
+noop: the repository host has no other version

@@ -6,7 +6,7 @@ facts:
   SshKeys: {public_key: ssh-ed25519 AAAAnode1, host_keys: [], authorized_keys: [], known_hosts: []}
 peers:
   pgbackrest:
-    HostIdentity: {ssh_port: 2222}
+    HostIdentity: {ssh_port: 2222, postgres_home: ""}
     SshKeys: {public_key: ssh-ed25519 AAAArepo, host_keys: [ssh-ed25519 AAAAhost]}
 commands:
 - command: write /etc/ssh/ssh_config.d/10-pgha.conf root:root 644 if ssh -G -F {} localhost >/dev/null

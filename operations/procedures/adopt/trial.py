@@ -1,0 +1,68 @@
+"""Try what an adoption needs while the old services still run as usual, with their failover.
+
+A failure here needs no undo, and the next run begins again with all checks.
+"""
+
+from pyinfra import host, state
+
+from operations import Commands, operation, packages, run, ssh_trust, system
+from operations.packages import apt, dnf, footprint
+from operations.patroni import parameters
+from pgha.cluster import Node
+from pgha.postgres import patroni_config
+
+# Their installation could replace the files of an old service, or start one.
+SERVICES = ("patroni", "etcd", "haproxy", "keepalived", "pgbouncer")
+
+
+def preview(node: Node) -> None:
+    """Try what needs no installation (ClusterError)."""
+    missing = packages.missing_here(node)
+    packages.preview(node, missing)
+    if node.is_postgres:
+        packages.refuse_other_pgbackrest(node)
+        version = str(node.platform.postgresql_version)
+        if not any(version in name for name in missing):  # such a package may bring a library
+            _require_start(node)
+
+
+def deploy(node: Node) -> None:
+    run.barrier("try the packages")
+    missing = packages.missing_here(node)
+    footprint.note(node=node, names=packages.needed(node), missing=missing)
+    packages.install(node=node, names=[name for name in missing if not name.startswith(SERVICES)])
+    download(node=node, missing=missing)
+    if node.is_postgres:
+        packages.require_same_pgbackrest(node=node)
+        test_parameters(node=node)
+    run.barrier("system")
+    system.deploy(node)
+    run.barrier("ssh_trust")
+    if node.host.has_backup_peers:
+        ssh_trust.deploy(node)
+
+
+@operation("Download the packages of the services")
+def download(node: Node, missing: list[str]) -> Commands:
+    names = [name for name in missing if name.startswith(SERVICES)]
+    if not (names and state.is_executing):
+        host.noop("nothing to download")
+        return
+    tool = apt if node.platform.is_debian else dnf
+    if names == missing:  # otherwise, the installation of the others has done it
+        yield from tool.add_repositories(node)
+    packages.refuse_unavailable(node, names)
+    yield tool.download(names, packages.OR_HINT)
+
+
+@operation("Test PostgreSQL's parameters")
+def test_parameters(node: Node) -> None:
+    if state.is_executing:
+        _require_start(node)
+    host.noop("PostgreSQL starts with these parameters")
+
+
+def _require_start(node: Node) -> None:
+    """Start a temporary server without TLS and its rules, since there is no certificate yet."""
+    values = {**patroni_config.parameters(node.cluster), "ssl": "off"}
+    parameters.require_start(node, node.name, values, has_rules=False)

@@ -1,0 +1,2 @@
+executing: false
+noop: PostgreSQL starts with these parameters
