@@ -283,9 +283,12 @@ def _require_quorum_without(node: Node) -> None:
     health = read(EtcdVotes, fresh=True, endpoints=cluster.etcd_endpoints) or {}
     healthy = sum(health.get(cluster.etcd_client_url(m), False) for m in cluster.etcd_members)
     is_healthy = health.get(cluster.etcd_client_url(node.host), False)
-    if is_healthy and would_lose_quorum(len(cluster.etcd_members), healthy):
+    # New hosts of the inventory have no vote before they have joined.
+    listed = read(EtcdMembers, fresh=True, endpoints=cluster.etcd_endpoints) or []
+    voters = sum(not member.is_learner for member in listed) or len(cluster.etcd_members)
+    if is_healthy and would_lose_quorum(voters, healthy):
         raise ClusterError(
             f"restarting etcd on {node.name} would lose the quorum: {healthy} of"
-            f" {len(cluster.etcd_members)} members are healthy",
+            f" {voters} members are healthy",
             "Bring the unhealthy members back first, then run this again.",
         )

@@ -19,7 +19,7 @@ from types import ModuleType
 from typing import Any
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
-from pyinfra import host, logger, state
+from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
@@ -27,6 +27,7 @@ from facts.files import ComponentState, FilesAndUnits, PathState, redacted
 from operations import Commands
 from operations.util import reading
 from operations.util.errors import readable
+from operations.util.screen import say
 from pgha import PROJECT
 
 # A service starts right after its file is written, and `ps` truncates ages to whole seconds.
@@ -205,4 +206,4 @@ def _print_diff(item: File, current: PathState | None) -> None:
     old = current["lines"] if current else []
     new = redacted(item.content)
     for line in difflib.unified_diff(old, new, item.path, item.path, lineterm="", n=2):
-        logger.info("%s%s", host.print_prefix, line)
+        say(line)

@@ -149,3 +149,10 @@ def test_drift_shows_every_kind_of_manual_change(cluster: None) -> None:
         bed.sql(bed.primary(), "ALTER SYSTEM RESET work_mem")
     bed.deploy()
     assert drift() == (0, {})
+
+
+def test_files_with_a_time_in_the_future_cause_no_change(cluster: None) -> None:
+    bed.deploy()
+    platform = bed.platform()
+    bed.on("node1", f"touch -d '+1 hour' {platform.patroni_config} {platform.etcd_environment}")
+    assert bed.deploy().changes == []

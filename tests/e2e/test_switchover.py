@@ -15,8 +15,10 @@ def replicas() -> list[str]:
 
 def test_a_switchover_moves_the_primary_to_the_candidate(cluster: None) -> None:
     old, new = bed.primary(), replicas()[-1]
+    bed.sql(old, "CREATE UNLOGGED TABLE carts AS SELECT 1; CREATE UNLOGGED TABLE unused ()")
     run = switchover("--data", f"candidate={new}")
     assert run.code == 0, run.stderr[-4000:]
+    assert "lose their rows: public.carts in postgres." in run.stderr
     assert f"switching over from {old} to {new}" in run.stderr
     assert bed.primary() == new
     # A switchover ends when both replicas stream. `patronictl list` may be a few seconds old.

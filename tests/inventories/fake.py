@@ -3,6 +3,7 @@
 They are bare Debian hosts, except for the states that a run waits for: etcd is healthy, Patroni has
 a primary and streaming replicas with the dynamic configuration of the settings, and SSH keys and
 TLS keys exist. The environment variable PGHA_FAKE selects a situation in which something is wrong.
+PGHA_GROUPS has the groups of changed or additional hosts, as JSON.
 """
 
 import json as _json
@@ -24,7 +25,8 @@ from tests.support.clusters import FIVE_HOSTS as _FIVE_HOSTS
 from tests.support.clusters import REQUEST as _REQUEST
 from tests.support.clusters import cluster_with as _cluster_with
 
-_monitored = _cluster_with(monitoring_networks=["10.2.0.0/24"])
+_groups = _FIVE_HOSTS | _json.loads(_os.environ.get("PGHA_GROUPS", "{}"))
+_monitored = _cluster_with(groups=_groups, monitoring_networks=["10.2.0.0/24"])
 _cluster = _replace(_monitored, hardware=_Hardware(8000, 4, 100000))
 _packages = _Platform("debian", "bookworm", 18).packages(frozenset(_GROUPS), True, (), _PORTS)
 _live = dynamic_configuration(_cluster) | {"pgha_applied": dynamic_configuration(_cluster)}
@@ -401,9 +403,15 @@ def _identities(name):
         for directory, owner in (owners | new_keys).items()
     }
     without_monitoring = [directory for directory in owners if "prometheus" not in directory]
+    remaining = [directory for directory in without_monitoring if "pgbouncer" not in directory]
     return {
         f"for dir in {' '.join(group)};": "\n".join([*map(files.get, group), "end"])
-        for group in [*([directory] for directory in files), list(owners), without_monitoring]
+        for group in [
+            *([directory] for directory in files),
+            list(owners),
+            without_monitoring,
+            remaining,
+        ]
     }
 
 
@@ -417,7 +425,7 @@ def _stopped(unit):
 def _group(group):
     return [
         (f"@fake/{name}", {"address": _ADDRESSES[name], "fake_responses": _outputs(name)})
-        for name, groups in _FIVE_HOSTS.items()
+        for name, groups in _groups.items()
         if group in groups
     ]
 

@@ -1,5 +1,6 @@
 # The drop-in is correct, but newer than the process.
 facts:
+  EtcdMembers: [1a node1 10.0.0.11, 2b node2 10.0.0.12, 3c node3 10.0.0.13]
   FilesAndUnits:
     paths: desired
     but: {/var/lib/etcd/pgha/member: {mode: "700"}, /etc/systemd/system/etcd.service.d/pgha.conf: {mtime: 3000}}

@@ -1,4 +1,5 @@
 facts:
+  EtcdMembers: [1a node1 10.0.0.11, 2b node2 10.0.0.12, 3c node3 10.0.0.13]
   FilesAndUnits:
     paths: desired
     but: {/var/lib/etcd/pgha/member: {mode: "700"}, /etc/default/etcd: changed}
