@@ -64,6 +64,7 @@ class Transaction(NamedTuple):
     added: list[str]
     upgraded: list[str]
     removed: list[str]
+    unknown: list[str]  # to a preview that has reached all repositories
 
 
 # Downloads the package lists to a temporary directory, so the host stays as it is. It may lack
@@ -77,7 +78,9 @@ cp -a /var/lib/apt/lists /etc/apt/sources.list .
 echo "Dir::State::Lists $own/lists; Dir::Etc::SourceList $own/sources.list; Dir::Cache $own;
 #clear APT::Update;" >apt.conf
 options="-c $own/apt.conf"
-apt-get $options -qq -o Acquire::Languages=none -o Acquire::Retries=0 update >/dev/null
+apt-get $options -qq -o Acquire::Languages=none -o Acquire::Retries=0 -eany update >/dev/null &&
+  known=$(apt-cache $options policy "$@" | awk '/^[^ ]/ {n = $1} /Candidate: [0-9]/ {print n}') &&
+  for name; do echo "$known" | grep -qxF "$name:" || echo unknown "$name"; done
 """
 # "Inst libpq5 [17.6-1] (18.6-3 …)" has the installed version in brackets.
 APT_EFFECTS = """
@@ -96,7 +99,7 @@ class SideEffects(Fact[Transaction]):
     @staticmethod
     @override
     def default() -> Transaction:
-        return Transaction([], [], [])
+        return Transaction([], [], [], [])
 
     @override
     def command(self, names: list[str], is_preview: bool = False, pgdg: str = "") -> StringCommand:

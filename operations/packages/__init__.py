@@ -7,9 +7,9 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError
 
-from facts.packages import AvailablePackages, HeldPackages, InstalledPackages, PackageUpdates
+from facts.packages import AvailablePackages, HeldPackages, InstalledPackages
 from facts.together import Request
-from operations import Commands, operation, record, run
+from operations import Commands, operation, record
 from operations.packages import apt, diversions, dnf, footprint, side_effects
 from operations.util.reading import read
 from pgha import metrics
@@ -49,10 +49,10 @@ def deploy(node: Node) -> None:
 
 def plan(node: Node) -> None:
     """Find out what `deploy` would do to the packages that this host has (ClusterError)."""
-    installed = versions(node, node.name)
-    missing = [name for name in needed(node) if name not in installed]
+    missing = missing_here(node)
     if missing and node.platform.is_debian:
         side_effects.plan(node, [*missing, *footprint.missing_tools(node)])
+        _refuse_unknown(node, side_effects.planned()[node.name].unknown)
 
 
 def needed(node: Node) -> list[str]:
@@ -107,8 +107,6 @@ def install(node: Node, names: list[str]) -> Commands:
     source = node.cluster.packages.source
     old_source = record.applied.get(node.name, Record()).settings.get("packages_source", source)
     tool = apt if node.platform.is_debian else dnf
-    if run.is_preview() and run.task().name == "deploy":
-        preview(node, missing)
     if missing or old_source != source:  # an upgrade uses the repositories, too
         yield from tool.add_repositories(node)
     if not missing:
@@ -119,24 +117,19 @@ def install(node: Node, names: list[str]) -> Commands:
     yield from tool.install(dnf.for_server(missing, installed), OR_HINT)
 
 
-def preview(node: Node, missing: list[str]) -> None:
-    """Refuse (ClusterError) what `install` would, if this host has its repositories already."""
-    if missing and node.platform.is_debian and apt.has_repositories(node):
-        if read(PackageUpdates, family="debian", refresh=f"{apt.APT} apt update") is None:
-            raise ClusterError(
-                f"could not update the package lists of {node.name}",
-                "`sudo apt-get update` there shows why.",
-            )
-        refuse_unavailable(node, missing)
-
-
 def refuse_unavailable(node: Node, missing: list[str]) -> None:
     """Refuse (ClusterError) to install anything if a package is too old, unknown or conflicts."""
     platform = node.platform
     available = read(AvailablePackages, family=platform.family, names=missing)
     refuse_old(node.name, platform, available)
     # dnf names missing packages itself, and finds some of them under another name.
-    unknown = [name for name in missing if name not in available and platform.is_debian]
+    if platform.is_debian:
+        _refuse_unknown(node, [name for name in missing if name not in available])
+        side_effects.check(node, missing)
+
+
+def _refuse_unknown(node: Node, unknown: list[str]) -> None:
+    platform = node.platform
     if Program.POSTGRESQL.package(platform) in unknown and platform.system.postgresql:
         raise ClusterError(
             f"the package repositories of {node.name} have no PostgreSQL"
@@ -149,8 +142,6 @@ def refuse_unavailable(node: Node, missing: list[str]) -> None:
             f"the package repositories of {node.name} do not have {', '.join(unknown)}",
             "Correct packages_source, or the names in postgresql_packages.",
         )
-    if platform.is_debian:
-        side_effects.check(node, missing)
 
 
 @operation("Hold package versions")

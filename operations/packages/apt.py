@@ -62,11 +62,6 @@ def download(names: list[str], or_hint: str) -> StringCommand:
     return StringCommand(f"{APT} {INSTALL} --download-only", *map(QuoteString, names), or_hint)
 
 
-def has_repositories(node: Node) -> bool:
-    suite = f"{node.platform.release}-pgdg"
-    return node.cluster.packages.source != "pgdg" or bool(read(AptSources, suite=suite))
-
-
 def _add_pgdg(node: Node) -> Commands:
     """Add PGDG's repository, unless the host has it or a mirror of it already.
 

@@ -225,7 +225,7 @@ def test_an_adoption_prepares_everything_before_its_restart(script: Script) -> N
     assert_steps(
         script("day2/adopt.py", {"adoption": {}}, confirm="pgha"),
         f"Install packages: {ALL}",
-        f"Download the packages of the services: {ALL}",
+        f"Download the packages of the services: haproxy {MEMBERS}",
         "Create Patroni's roles, and pause the old one: node2",
         f"Set the old files aside: {ALL}",
         f"Install packages: {ALL}",

@@ -18,7 +18,7 @@ SERVICES = ("patroni", "etcd", "haproxy", "keepalived", "pgbouncer")
 def preview(node: Node) -> None:
     """Try what needs no installation (ClusterError)."""
     missing = packages.missing_here(node)
-    packages.preview(node, missing)
+    packages.plan(node)
     if node.is_postgres:
         packages.refuse_other_pgbackrest(node)
         version = str(node.platform.postgresql_version)

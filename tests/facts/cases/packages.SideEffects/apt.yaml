@@ -7,4 +7,4 @@ output: |
   removed cloud-init
   upgraded libnftables1
   added firewalld
-fact: [[firewalld], [libnftables1], [cloud-init]]
+fact: [[firewalld], [libnftables1], [cloud-init], []]
