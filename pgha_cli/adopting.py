@@ -38,6 +38,9 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
     old = _read(address, user)
     server = refusals.server_of(address, old)
     existing = [member["address"] for member in old["members"] or ()] or [address]
+    for member in existing:  # ALTER SYSTEM is not replicated, so the primary's parameters count
+        if server["in_recovery"] and member != address:
+            server = refusals.server_of(member, _read(member, user))
     more = given["database"]
     if more is None and asks and len(existing) < 3:
         question = "Addresses of more database hosts, which become replicas"

@@ -252,6 +252,7 @@ def test_a_patroni_cluster_with_its_backup_host(home: Path) -> None:
         node: bed.on(node, "stat -c %i.%W /data/pgdata/PG_VERSION") for node in inodes
     } == inodes
     assert bed.sql(primary, "SHOW work_mem") == "12MB"
+    assert bed.sql(primary, "SHOW random_page_cost") == "1.5"
     assert not has_a_shell_on_the_backup_host("node2")
     assert "full backup" in bed.on("pgbackrest", printed("adopt", "--no-config"))
     assert_is_a_cluster(folder)
