@@ -7,12 +7,7 @@ from pyinfra import logger, state
 from facts.services import RecentLog
 from operations.util.reading import read_if_up
 from operations.util.screen import hosts_of, operation_name
-from pgha.systems.logs import excerpt
-
-# What systemd logs around each attempt.
-ROUTINE = re.compile(
-    r"^(Start|Stop|Reload|Failed to start)|\.service: (Sched|Start req|Failed with|Consumed)"
-)
+from pgha.systems.logs import excerpt, of_start
 
 
 def failures() -> list[str]:
@@ -30,9 +25,10 @@ def failures() -> list[str]:
 
 def _cause(name: str, output: list[str]) -> list[str]:
     """Add the journal of a service that did not start, since systemctl does not say why."""
-    job = re.search(r"^Job for (\S+) failed", "\n".join(output), re.MULTILINE)
-    journal = (read_if_up(RecentLog, name, unit=job[1]) or []) if job else []
+    job = re.search(r"^Job for (\S+) failed.*", "\n".join(output), re.MULTILINE)
+    journal = read_if_up(RecentLog, name, unit=job[1]) if job else None
+    if not (job and journal):
+        return excerpt(output)
     for line in journal:
         logger.error("%s: %s", name, line)
-    own = [line for line in journal if not ROUTINE.search(line)]
-    return [*excerpt(own), *excerpt(output)]
+    return [*excerpt(of_start(journal)), job[0]]

@@ -38,6 +38,10 @@ _SESSION = re.compile(
 _FIRST = re.compile(
     r"^(E|Err):|\b(ERROR|FATAL|PANIC|ALERT)\b|[Ee]rror:|^dpkg: error|^ ?Problem|Failed at step"
 )
+# What systemd logs around each attempt to start a service.
+_ROUTINE = re.compile(
+    r"^(Start|Stop|Reload|Failed to start)|\.service: (Sched|Start req|Failed with|Consumed)"
+)
 FIRST_LINES, LAST_LINES = 3, 5
 
 
@@ -52,6 +56,12 @@ def excerpt(lines: Sequence[str]) -> list[str]:
     if first + FIRST_LINES >= end:
         return lines[first:]
     return [*lines[first : first + FIRST_LINES], "…", *lines[end:]]
+
+
+def of_start(journal: Sequence[str]) -> list[str]:
+    """Return what a service has logged since systemd began to start or reload it."""
+    starts = (n for n, line in enumerate(journal) if line.startswith(("Starting ", "Reloading ")))
+    return [line for line in journal[next(starts, 0) :] if not _ROUTINE.search(line)]
 
 
 def last_cause(lines: Iterable[str]) -> Cause:

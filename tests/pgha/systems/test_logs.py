@@ -2,7 +2,7 @@
 
 import pytest
 
-from pgha.systems.logs import Cause, excerpt, last_cause
+from pgha.systems.logs import Cause, excerpt, last_cause, of_start
 
 START = "2026-12-17 20:59:18.199 UTC [265] "
 LOGS: dict[str, tuple[list[str], Cause]] = {
@@ -75,3 +75,13 @@ def test_an_excerpt_begins_with_the_first_error() -> None:
     assert excerpt(lines) == [*error, later[0], "…", *later[-5:]]
     assert excerpt(later) == later[-5:]
     assert excerpt(error * 60) == error
+
+
+def test_errors_from_before_a_start_are_not_its_cause() -> None:
+    journal = [
+        "TLS handshake error: certificate verify failed",
+        "Starting pgbouncer.service - connection pooler for PostgreSQL...",
+        "cat: /etc/missing.key: No such file or directory",
+        "pgbouncer.service: Failed with result 'exit-code'.",
+    ]
+    assert of_start(journal) == [journal[2]]
