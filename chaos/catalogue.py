@@ -65,6 +65,7 @@ class Fault:
       ends
     + changes_primary: the fault lasts until there is another primary
     + cause: what `pgha why` has to name if the primary changes
+    + earlier_cause: that of the first of two faults, if it can change the primary before the second
     + is_slow: takes minutes, so random schedules leave it out
     + members: how many database hosts the cluster needs
     + count: how many faults it consists of
@@ -83,6 +84,7 @@ class Fault:
     expected: Expectation = "writes resume"
     changes_primary: bool = False
     cause: Cause | None = None
+    earlier_cause: Cause | None = None
     is_slow: bool = False
     members: int = 1
     count: int = 1
@@ -340,7 +342,7 @@ DOUBLE: dict[str, Fault] = {
             "the primary reaches no replica, clients cancel their commits, and it loses power",
             primary, in_order(isolate_from_replicas, last(2), CUT_POWER), power("start"),
             prepare=wait_for_early_failover, changes_primary=True, clients=CANCELING,
-            cause=Cause.POWER,
+            cause=Cause.POWER, earlier_cause=Cause.NETWORK,
         ),
         Fault(
             "replica-keeps-confirming",

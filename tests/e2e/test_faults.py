@@ -12,8 +12,8 @@ import json
 import os
 import time
 from collections.abc import Callable
+from contextlib import chdir
 from dataclasses import asdict
-from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -76,7 +76,15 @@ def probe_access(deployed: None) -> None:
 
 
 @pytest.fixture(scope="module")
-def trials(probe_access: None, log: Callable[[str], None]) -> list[Trial]:
+def reports() -> list[tuple[Fault, str]]:
+    """What `pgha why` has printed after each trial that changed the primary."""
+    return []
+
+
+@pytest.fixture(scope="module")
+def trials(
+    probe_access: None, log: Callable[[str], None], reports: list[tuple[Fault, str]]
+) -> list[Trial]:
     """The results of all faults, injected one after the other."""
     trials, random = [], Random(SEED)
     log(f"repeat this run with PGHA_SEED={SEED}")
@@ -90,6 +98,9 @@ def trials(probe_access: None, log: Callable[[str], None]) -> list[Trial]:
                 lines.write(json.dumps(asdict(record)) + "\n")
         if not trial.passed:
             log(f"    observations and logs: {folder}")
+        if trial.primary[0] != trial.primary[1]:
+            with chdir(folder):
+                reports.append((fault, " ".join(pgha("why").split())))
         trials.append(trial)
     return trials
 
@@ -105,18 +116,15 @@ def test_invariant_holds_for_every_fault(trials: list[Trial], invariant: str) ->
 
 
 def test_why_names_the_cause_of_nine_in_ten_and_never_a_wrong_one(
-    trials: list[Trial], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+    trials: list[Trial], reports: list[tuple[Fault, str]]
 ) -> None:
-    monkeypatch.chdir(tmp_path)
-    changes, unknown = [trial for trial in trials if trial.primary[0] != trial.primary[1]], []
-    for trial in changes:
-        promoted = datetime.fromtimestamp(trial.fault_began + trial.outage, UTC)
-        report = " ".join(pgha("why", promoted.isoformat()).split())
-        (named,) = [c for c in Cause if c.sentence.format(trial.primary[0]) in report]
-        if named is not catalogue.FAULTS[trial.fault].cause:
-            assert "unknown" in named.sentence, f"{trial.fault}: {report}"
-            unknown.append(trial.fault)
-    assert len(unknown) <= len(changes) / 10, unknown
+    unknown = []
+    for fault, report in reports:
+        (named,) = {c for c in Cause for node in bed.NODES if c.sentence.format(node) in report}
+        if named not in (fault.cause, fault.earlier_cause):
+            assert "unknown" in named.sentence, f"{fault.name}: {report}"
+            unknown.append(fault.name)
+    assert len(unknown) <= len(reports) / 10, unknown
 
 
 def test_archive_is_complete_after_all_faults(trials: list[Trial]) -> None:

@@ -72,8 +72,13 @@ class Incident:
     @cached_property
     def heartbeat(self) -> float | None:
         """When Patroni on the old primary last found all in order; None without that journal."""
-        beats = self.find(Kind.HEARTBEAT, Kind.FAILSAFE, on=self.old, until=self.elected)
-        return beats[-1].at if beats else None
+        last, steps_down = None, False
+        kinds = (Kind.HEARTBEAT, Kind.FAILSAFE, Kind.SWITCHOVER)
+        for event in self.find(*kinds, on=self.old, until=self.elected):
+            if event.kind is not Kind.FAILSAFE:  # which Patroni also logs during a switchover
+                steps_down = event.kind is Kind.SWITCHOVER
+            last = last if steps_down else event.at
+        return last
 
     @cached_property
     def followed(self) -> float:

@@ -8,7 +8,7 @@ from textwrap import wrap
 from typing import Any
 
 from pgha.cluster import Cluster
-from pgha.procedures.why.causes import Cause, cause_of
+from pgha.procedures.why.causes import ASK_AGAIN, Cause, cause_of
 from pgha.procedures.why.events import Event, Kind
 from pgha.procedures.why.incident import NOTICE_SECONDS, Incident
 from pgha.text import bullets, duration, fields, listed, table
@@ -143,7 +143,8 @@ class Report:
                 yield f"Patroni on {name} does not answer. If that lasts, read `pgha logs {name}`."
             elif state and self.incident.new and not is_healthy(state):
                 yield f"{name} is not streaming. If that lasts, read `pgha logs {name}`."
-        if advice := cause_of(self.incident).advice:
+        cause = cause_of(self.incident)
+        if advice := ASK_AGAIN if cause is Cause.UNKNOWN and old in self.unread else cause.advice:
             yield advice.format(old)
 
     def _timeline(self, with_repeats: bool = False) -> list[Event]:

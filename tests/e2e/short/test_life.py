@@ -34,6 +34,7 @@ def first_deploy() -> None:
 
 def test_all_checks_pass_and_a_second_deploy_changes_nothing() -> None:
     assert re.search(r"(\d+) of \1 checks passed", PARIS.run("pgha check"))
+    assert PARIS.sql("SHOW shared_preload_libraries") == "pg_stat_statements"
     assert "This deploy changed nothing." in PARIS.run("pgha deploy")
 
 

@@ -97,9 +97,7 @@ def test_the_test_shows_the_first_error_and_keeps_the_logs() -> None:
 
 
 def test_the_test_names_statements_whose_plan_changes() -> None:
-    databases = '{"app": {"owner": "app", "extensions": ["pg_stat_statements"]}}'
-    for _ in ("restarts", "creates the extension"):
-        bed.deploy("--data", f"postgresql_databases={databases}", "--data", "phases=patroni")
+    bed.sql(bed.primary(), "SELECT pg_stat_statements_reset()")
     with bed.connect(bed.RW) as connection:
         connection.execute(SELF_JOIN)
         connection.execute("""SELECT * FROM "Zoë's table" -- \\! echo $(id)""")
@@ -108,8 +106,6 @@ def test_the_test_names_statements_whose_plan_changes() -> None:
     assert re.search(r"from PostgreSQL 17\.\d+ to 18\.\d+: passed", output)
     assert re.search(r"1 of \d+ statements have another plan", output)
     assert "SELECT max(a.city) FROM orders a" in output
-    bed.sql(bed.primary(), "\\c app\nDROP EXTENSION pg_stat_statements")
-    bed.deploy()
 
 
 def test_an_open_transaction_cancels_it() -> None:

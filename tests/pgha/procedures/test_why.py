@@ -23,6 +23,8 @@ from tests.support.clusters import cluster_with
 
 JOURNALS = {path.stem: path for path in sorted((Path(__file__).parent / "journals").iterdir())}
 CAUSES = {name: fault.cause for name, fault in FAULTS.items()} | {
+    "commits-canceled": Cause.NETWORK,  # the lock was released before the power was cut
+    "switchover-overloaded": Cause.SWITCHOVER,
     "etcd-overloaded": Cause.ETCD,
     "patroni-frozen-then-reset": Cause.HUNG_AND_RESET,
     "pg-ctl-stop": Cause.POSTGRES_STOPPED,
@@ -35,6 +37,7 @@ COVERS = {
         Cause.SHUTDOWN, Cause.SWITCHOVER, Cause.PATRONI_STOPPED, Cause.POSTGRES_STOPPED, Cause.ETCD,
     },
     Cause.UNRESPONSIVE: {Cause.FROZEN, Cause.PATRONI_HUNG, Cause.HUNG_AND_RESET},
+    Cause.POWER: {Cause.POWER, Cause.HUNG_AND_RESET},
     Cause.STALLED: {Cause.FROZEN, Cause.PATRONI_HUNG},
     Cause.UNKNOWN: {*Cause},
 }  # fmt: skip
@@ -79,10 +82,11 @@ def test_the_true_cause_is_named(name: str) -> None:
 @pytest.mark.parametrize("name", JOURNALS)
 def test_missing_journals_never_lead_to_a_wrong_cause(name: str) -> None:
     whole, hosts = recorded(name), ("node1", "node2", "node3", "haproxy")
+    happened = {CAUSES[name], FAULTS[name].cause if name in FAULTS else None}
     for missing in (each for number in (1, 2, 3) for each in combinations(hosts, number)):
         part = without(whole, *missing)
         cause = cause_of(part)
-        assert CAUSES[name] in COVERS.get(cause, {cause}), missing
+        assert happened & COVERS.get(cause, {cause}), missing
         assert part.old in (whole.old, ""), missing
         assert cause.sentence.format(part.old) in report(whole, *missing)
 

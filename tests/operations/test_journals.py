@@ -1,0 +1,53 @@
+"""How `pgha why` reads hosts. Each is a local shell here, with its own clock and journal."""
+
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+from gevent.subprocess import PIPE, Popen
+
+from operations import sessions
+from operations.procedures.journals import Journals
+from pgha.procedures.why.events import Kind
+from tests.support.clusters import cluster_with
+
+PROGRAMS = {
+    "curl": "exit 7",
+    "date": '/bin/date -d "$AHEAD seconds" "$@"',
+    "journalctl": """case "$*" in
+        *promoting) [ $AHEAD = 0 ] || echo "$((1000 + AHEAD)).0 patroni[1]: server promoting" ;;
+        *--until*) echo "$((999 + AHEAD)).0 patroni[1]: INFO: Leader key released"
+            printf '\\377 no UTF-8, and no end of the line'; exit 124 ;;
+    esac""",
+}
+
+
+@pytest.fixture
+def journals(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Journals]:
+    """The clock of node2 is an hour ahead, and node3 is down."""
+    for name, script in PROGRAMS.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+
+    def start(name: str, *_: object, **streams: Any) -> Any:
+        variables = {"PATH": f"{tmp_path}:/usr/bin:/bin", "AHEAD": str(3600 * (name == "node2"))}
+        script = "exit 255" if name == "node3" else "echo Authorized use only; exec sh"
+        return Popen(["sh", "-c", script], stdin=PIPE, env=variables, **streams)
+
+    monkeypatch.setattr(sessions, "find", lambda _: "node1")
+    monkeypatch.setattr(sessions, "start", start)
+    with closing(Journals(cluster_with())) as opened:
+        yield opened
+
+
+def test_the_times_of_a_host_with_another_clock_are_corrected(journals: Journals) -> None:
+    assert [each.at for each in journals.promotions] == pytest.approx([1000], abs=60)
+    times = {e.host: e.at for e in journals.around(1000, 0) if e.kind is Kind.RELEASED}
+    assert times["node2"] == pytest.approx(times["node1"], abs=60)
+
+
+def test_a_host_that_is_down_and_a_read_that_times_out_are_known(journals: Journals) -> None:
+    cut = {event.host for event in journals.around(1000, 0) if event.kind is Kind.CUT_OFF}
+    assert cut == {*journals.shells} == {"node1", "node2", "haproxy", "pgbackrest"}
