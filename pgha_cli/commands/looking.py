@@ -88,7 +88,8 @@ def why(words: Sequence[str]) -> None:
         pgha why "2026-03-01 03:12 UTC"
     """
     time = parse_time(" ".join(words), datetime.now(UTC)) if words else None
-    explain(enter("why"), time)
+    cluster = enter("why")
+    explain(cluster, time)
 
 
 @command(HEADING)
