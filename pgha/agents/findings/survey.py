@@ -15,7 +15,8 @@ SERVER = """SELECT json_build_array(
     NOT pg_is_in_recovery(), extract(epoch FROM pg_postmaster_start_time()),
     json_agg(json_build_array(
         datid, coalesce(d.datname, 'postgres'),
-        datallowconn AND NOT datistemplate AND datconnlimit <> -2 AND NOT EXISTS (
+        datallowconn AND NOT datistemplate AND datconnlimit <> -2
+        AND NOT d.datname ^@ 'pgha_import' AND NOT EXISTS (
             SELECT FROM pg_subscription WHERE subdbid = datid AND subname ^@ 'pgha_import'),
         coalesce(extract(epoch FROM checksum_last_failure), 0))))
 FROM pg_stat_database LEFT JOIN pg_database d ON d.oid = datid"""
