@@ -32,7 +32,7 @@ KEPT_USER = "owns the backups of a destroyed pgha cluster"
 GENERAL = frozenset({
     "ca-certificates", "chrony", "curl", "dnf-plugins-core", "epel-release", "firewalld",
     "openssh-client", "openssh-clients", "procps", "python3-dnf-plugin-versionlock",
-    "dbus", "nftables", "python3", "tar",
+    "dbus", "nftables", "python3", "python3.12", "tar",
 })  # fmt: skip
 
 

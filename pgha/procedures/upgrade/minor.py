@@ -14,7 +14,7 @@ from pgha.text import listed
 # A deploy installs these, but they belong to the operating system.
 SYSTEM = frozenset({
     "chrony", "curl", "dbus", "nftables", "openssh-client", "openssh-clients", "procps", "python3",
-    "tar",
+    "python3.12", "tar",
 })  # fmt: skip
 
 
