@@ -1,7 +1,7 @@
 """Count what each transaction does, and pass it on when it commits."""
 
 from collections import Counter, defaultdict
-from struct import iter_unpack, unpack_from
+from struct import Struct, iter_unpack, unpack_from
 
 from . import records
 from .catalog import DATABASES, TABLES, Pages
@@ -15,6 +15,7 @@ from .records import (
     EXCLUSIVE_LOCK,
     FLAG,
     HAS_CHILDREN,
+    HAS_IMAGE,
     HOT_UPDATE,
     INPLACE,
     INSERT,
@@ -35,7 +36,10 @@ ACTIONS = {
 FIRST_INDEX_KIND = 0xB00  # from here on: indexes, sequences and messages
 # Pruning, and the locks of rows. These matter only with the image of a page.
 HOUSEKEEPING = frozenset((0x910, 0x920, 0x930, 0x960, 0x970, 0xA50, 0xA60))
-IMAGE = records.HAS_IMAGE << 8
+# Size, transaction and kind; the flags of its first block, and without an image its file.
+START = Struct("=II8xH7xB6xII")
+# Where the data of a plain deletion or commit begins, and where its flags are then.
+DELETE_DATA, DELETE_FLAGS, COMMIT_DATA, COMMIT_FLAGS = 44, 53, 24, 34
 
 
 class Search:
@@ -71,40 +75,41 @@ class Search:
     def _read_whole_records(self, chunk: Chunk) -> int:
         """Return the offset of the record that continues in the next chunk.
 
-        A gigabyte has up to 20 million records. So the usual ones are not parsed, but read as
-        words of four bytes: 0 has the size, 1 the transaction, 4 the kind, and 6 the flags of the
-        first block. Without an image, 8 and 9 have its file.
+        A gigabyte has up to 20 million records, so only the start of the usual ones is read.
         """
-        data, words = chunk.data, memoryview(chunk.data).cast("I")
+        data, end, read_start = chunk.data + bytes(START.size), len(chunk.data), START.unpack_from
         recent, small, is_open, catalogs = self._recent, self._small, self._open, self._pages.files
-        following, end = (chunk.continued + 7) // 8 * 2, len(words)
-        while following < end and (size := words[following]):
+        following = (chunk.continued + 7) & -8
+        while following < end:
             at = following
-            following += (size + 7) // 8 * 2
+            size, xid, kind, flags, database, file = read_start(data, at)
+            following += (size + 7) & -8
             if following > end:
-                return 4 * at
-            kind = words[at + 4]
-            if kind in ACTIONS:
-                file = words[at + 9]
-                if not (words[at + 6] & IMAGE or file in catalogs) and (
-                    kind != DELETE
-                    or (data[4 * at + 44] == SHORT_DATA and data[4 * at + 53] < UNDOES_INSERT)
+                return at
+            if action := ACTIONS.get(kind):
+                if not (flags & HAS_IMAGE or file in catalogs) and (
+                    action != DELETE
+                    or (
+                        data[at + DELETE_DATA] == SHORT_DATA
+                        and data[at + DELETE_FLAGS] < UNDOES_INSERT
+                    )
                 ):
-                    recent[words[at + 1]].append((ACTIONS[kind], words[at + 8], file))
+                    recent[xid].append((action, database, file))
                     continue
-            elif kind >= FIRST_INDEX_KIND or (kind in HOUSEKEEPING and not words[at + 6] & IMAGE):
-                continue
             elif kind == COMMIT or (
                 kind == COMMIT | FLAG
-                and data[4 * at + 24] == SHORT_DATA
-                and not data[4 * at + 34] & HAS_CHILDREN
+                and data[at + COMMIT_DATA] == SHORT_DATA
+                and not data[at + COMMIT_FLAGS] & HAS_CHILDREN
             ):
-                xid = words[at + 1]
                 if xid not in is_open and len(recent[xid]) < MIN_ROWS:
                     small += recent.pop(xid)
                     continue
-            self._apply(records.parse(data[4 * at : 4 * at + size], chunk.lsn_at(4 * at)))
-        return len(data)
+            elif kind >= FIRST_INDEX_KIND or (kind in HOUSEKEEPING and not flags & HAS_IMAGE):
+                continue
+            elif not size:  # the segment was switched
+                break
+            self._apply(records.parse(data[at : at + size], chunk.lsn_at(at)))
+        return end
 
     def _count_small(self) -> None:
         if self._small:
