@@ -77,6 +77,7 @@ def check() -> tuple[Node, list[Secrets]]:
     steps = secrets_to_deploy()
     # This compares the current ones: new passwords would make an old secrets file look new.
     node, applied = _compare_record(node, load_secrets())
+    record.remember(node.name, applied)
     _refuse_old_system(node, applied)
     if run.task() is not RENEWAL:  # nothing on a host may prevent that
         _refuse_unsafe(node, applied, steps[0])
@@ -86,7 +87,6 @@ def check() -> tuple[Node, list[Secrets]]:
     ca_rotation.check(steps[0].ca, utc_now())
     repositories.require_keys(node.cluster, steps[0])
     announcement.prepare(node)
-    record.remember(node.name, applied)
     announcement.announce(node)
     return node, steps
 
