@@ -15,7 +15,7 @@ def collect(node: Node, _: Secrets) -> object:
     return (node.cluster.has_gate and read(GateState, **node.server)) or NOTHING
 
 
-def evaluate(cluster: Cluster, members: Mapping[str, Gate]) -> CheckResult:
+def evaluate(cluster: Cluster, members: Mapping[str, Gate]) -> CheckResult | None:
     """Each member runs the gate for promotions, and only members confirm commits.
 
     Without its service, a member cannot be promoted, and its commits cannot be counted. A failover
@@ -24,6 +24,8 @@ def evaluate(cluster: Cluster, members: Mapping[str, Gate]) -> CheckResult:
     Do: Deploy to start the service. If it reports that no member is promoted, see "No member is
     promoted" in docs/failover.md.
     """
+    if not members:
+        return None
     if obstacles := [gate.obstacle for gate in members.values() if gate.obstacle]:
         return CheckResult("failed", obstacles[0], BLOCKED_HINT)
     problems = [

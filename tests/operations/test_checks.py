@@ -64,9 +64,10 @@ def test_disk_space(cluster: Cluster) -> None:
 
 
 def test_gate(cluster: Cluster) -> None:
-    def evaluate(*lines: str) -> CheckResult:
+    def evaluate(*lines: str) -> CheckResult | None:
         return gate.evaluate(cluster, {"node1": GateState().process([*lines])})
 
+    assert gate.evaluate(cluster, {}) is None
     running = ("StatusText=off: this member is the primary", "ActiveState=active")
     expect(evaluate(*running, "10.0.0.12 node2"), "ok", "node1 refuse")
     expect(evaluate(*running, "10.9.0.1 node2"), "warning", "'node2' at 10.9.0.1 confirms commits")
