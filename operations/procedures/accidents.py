@@ -19,8 +19,7 @@ from facts.each_database import EachDatabase
 from facts.patroni import PatroniStatus
 from operations import preflight, run, sessions
 from operations.pgbackrest.restore_test import RESTORE_TEST_CONFIG
-from operations.procedures.importing.session import Tools
-from operations.procedures.put_back.streams import output_of
+from operations.procedures.psql import Tools
 from operations.procedures.restore.source import archive_now, own_repository, read_repository
 from operations.util import files
 from operations.util.reading import read
@@ -134,7 +133,7 @@ def _search(node: Node, request: Request) -> dict[str, Any]:
     stdin = f"{base64.b64encode(code.getvalue()).decode()}\n{json.dumps(request)}"
     message: dict[str, Any] = {}
     with step("search the WAL") as line:
-        for text in output_of(Tools(node.name, ""), script, stdin, by_line=True):
+        for text in Tools(node.name, "").stream(script, stdin, by_line=True):
             message = json.loads(text)
             if "done" in message:
                 done, total = (size(message[key] * wal.SEGMENT_BYTES) for key in ("done", "total"))

@@ -14,7 +14,7 @@ from operations.procedures.importing import address, locales, obstacles, roles, 
 from operations.procedures.importing.catalog import Locale, Relation, Role, Server
 from operations.procedures.importing.comparison import Result
 from operations.procedures.importing.obstacles import Survey
-from operations.procedures.importing.session import SessionError
+from operations.procedures.psql import SessionError
 from pgha.errors import ClusterError
 from pgha.procedures.states import Work
 from tests.support.clusters import cluster_with

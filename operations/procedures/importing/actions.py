@@ -8,7 +8,7 @@ import click
 from operations import sessions
 from operations.procedures.importing import address, dump, end, start, status, subscription, switch
 from operations.procedures.importing.move import END_FORMER, Move, Primary, State
-from operations.procedures.importing.session import Tools
+from operations.procedures.psql import Tools
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.text import some

@@ -2,9 +2,11 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import cache
 from typing import Any, TypedDict
 
-from operations.procedures.importing.session import Session, SessionError, query
+from operations.procedures.psql import Session, SessionError
+from pgha import PROJECT
 from pgha.sql import array, name_of
 
 # The cluster accepts no MD5 passwords.
@@ -171,3 +173,9 @@ def search_paths(session: Session) -> list[str]:
 def has_objects(session: Session) -> bool:
     """Return whether the users have a table, function or type in this database."""
     return bool(session.value(HAS_OBJECTS))
+
+
+@cache
+def query(name: str) -> str:
+    """Return the SQL in a file of templates/import."""
+    return (PROJECT / "templates" / "import" / f"{name}.sql").read_text()

@@ -4,7 +4,7 @@ import click
 
 from operations.procedures.importing import fence, replication, schema
 from operations.procedures.importing.move import END_FORMER, Move
-from operations.procedures.importing.session import SessionError
+from operations.procedures.psql import SessionError
 from operations.util.screen import confirm, step
 from pgha.errors import ClusterError
 from pgha.sql import name_of

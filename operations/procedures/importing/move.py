@@ -9,7 +9,7 @@ from functools import cached_property
 from facts.unfinished import IMPORTS
 from operations.postgresql import LOG_NOTHING
 from operations.procedures.importing import address
-from operations.procedures.importing.session import LOCK_TIMEOUT, Session, SessionError, Tools
+from operations.procedures.psql import LOCK_TIMEOUT, Session, SessionError, Tools
 from pgha.cluster import SOCKET_DIR, Cluster
 from pgha.errors import ClusterError
 from pgha.sql import IMPORT_PREFIX, SHARED, array, literal

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from operations.procedures.importing import address, catalog, obstacles
 from operations.procedures.importing.move import Side
-from operations.procedures.importing.session import Session
+from operations.procedures.psql import Session
 from operations.util.wait import within
 from pgha.errors import ClusterError
 from pgha.sql import literal

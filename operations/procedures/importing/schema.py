@@ -9,7 +9,7 @@ from operations.procedures.importing import address, locales, script
 from operations.procedures.importing.catalog import Locale
 from operations.procedures.importing.move import AS_SUPERUSER, Move, Primary
 from operations.procedures.importing.script import Entry, Failure
-from operations.procedures.importing.session import encoded
+from operations.procedures.psql import encoded
 from pgha.sql import IMPORT_PREFIX, array, name_of
 
 TEMPORARY = f"{IMPORT_PREFIX}trial_"

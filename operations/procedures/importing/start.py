@@ -17,7 +17,7 @@ from operations.procedures.importing import (
 )
 from operations.procedures.importing.move import Move, Side, State
 from operations.procedures.importing.obstacles import Survey
-from operations.procedures.importing.session import SessionError
+from operations.procedures.psql import SessionError
 from operations.util.screen import confirm, show, step
 from pgha.databases import ownership
 from pgha.errors import ClusterError

@@ -24,7 +24,7 @@ from operations.procedures.importing import (
 from operations.procedures.importing.comparison import Comparison, Result
 from operations.procedures.importing.definitions import Schemas
 from operations.procedures.importing.move import END_FORMER, Move, Side
-from operations.procedures.importing.session import SessionError
+from operations.procedures.psql import SessionError
 from operations.util.screen import confirm, show, step
 from pgha.databases import ownership
 from pgha.errors import ClusterError

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from operations import sessions
-from operations.procedures.importing.session import LOCK_TIMEOUT, SessionError
+from operations.procedures.psql import LOCK_TIMEOUT, SessionError
 from operations.procedures.put_back import database, rows, tables
 from operations.procedures.put_back.copy import Database, on_primary, restored
 from operations.procedures.restore.source import archive_now

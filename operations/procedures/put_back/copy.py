@@ -11,8 +11,7 @@ from typing import Any
 from facts import MARK, own_output
 from operations.pgbackrest.repositories import KEEP_RESERVE
 from operations.pgbackrest.restore_test import RESTORE_TEST
-from operations.procedures.importing.session import Session, Tools
-from operations.procedures.put_back.streams import Receiver, output_of
+from operations.procedures.psql import Session, Tools
 from operations.procedures.restore.tables import HINT, recovery_to
 from operations.util.screen import Line, step, tell
 from pgha import PROJECT
@@ -61,8 +60,8 @@ class Database:
         return f"host={self.folder} port={self.port} dbname='{name}' options='{OPTIONS}'"
 
     @cached_property
-    def session(self) -> Receiver:
-        return Receiver(self.tools, self.where, self.conninfo)
+    def session(self) -> Session:
+        return Session(self.tools, self.where, self.conninfo)
 
     def other(self, name: str = "postgres") -> "Database":
         return replace(self, name=name)
@@ -71,9 +70,9 @@ class Database:
         return self.tools.command(program, "-d", self.conninfo, *arguments)
 
     def output(self, script: str, stdin: str = "") -> Iterator[bytes]:
-        return output_of(self.tools, script, stdin)
+        return self.tools.stream(script, stdin)
 
-    def send(self, query: str, receiver: Receiver, table: str, line: Line) -> None:
+    def send(self, query: str, receiver: Session, table: str, line: Line) -> None:
         """Copy the result of a query into a table of another session."""
         psql = self.command("psql", "-Xqv", "ON_ERROR_STOP=1")
         rows = self.output(psql, f"SET client_encoding = UTF8;\nCOPY ({query}) TO STDOUT")

@@ -4,18 +4,21 @@ import json
 import re
 import shlex
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cache
 from typing import IO, Any, cast
+
+import gevent
 
 from facts import MARK, USUAL
 from operations import sessions
-from pgha import PROJECT
+from operations.util.screen import Line
 from pgha.errors import ClusterError
+from pgha.text import size
 
 END = "pgha-end"
+CHUNK_BYTES = 1 << 16
 LOCK_TIMEOUT, DEADLOCK = "55P03", "40P01"  # SQLSTATE
 # Other sessions wait behind a lock that is not granted yet. Autovacuum gives way after a second.
 LOCK_SECONDS = 2
@@ -93,6 +96,27 @@ class Tools:
         # A banner of the login shell may come first.
         return output.decode(errors="surrogateescape").partition(f"{MARK}\n")[2]
 
+    def stream(self, script: str, stdin: str = "", by_line: bool = False) -> Iterator[bytes]:
+        """Yield what a script prints; raises SessionError at the end if it has failed."""
+        process: Any = self.start(f"echo {MARK}; {script}")
+
+        def write() -> None:
+            with suppress(BrokenPipeError), process.stdin:  # its stderr has the reason
+                process.stdin.write(stdin.encode())
+
+        gevent.spawn(write)
+        errors = gevent.spawn(process.stderr.read)
+        try:
+            # A banner of the login shell may come first.
+            next((line for line in process.stdout if line.endswith(f"{MARK}\n".encode())), None)
+            yield from (
+                process.stdout if by_line else iter(lambda: process.stdout.read(CHUNK_BYTES), b"")
+            )
+            if process.wait():
+                raise SessionError(self.host, errors.get().decode(errors="replace"))
+        finally:
+            process.kill()
+
 
 class Session:
     """psql ends at the first error, which releases all locks. The next statement starts it again.
@@ -137,6 +161,22 @@ class Session:
         self.send(sql)
         return self.receive()
 
+    def feed(self, script: Iterable[bytes], line: Line) -> None:
+        """Run a script of any length. If it breaks off, the transaction is rolled back."""
+        self.run("\\o /dev/null\n")
+        process: Any = self._process
+        done = 0
+        try:
+            with suppress(BrokenPipeError):  # `run` reports psql's error
+                for chunk in script:
+                    process.stdin.write(chunk)
+                    done += len(chunk)
+                    line.detail = size(done)
+        except BaseException:
+            self.close()
+            raise
+        self.run("\\o\nSET client_encoding = UTF8; SET client_min_messages = error")
+
     def run_secret(self, statement: str) -> None:
         """Run a statement that contains a password."""
         self.run(UNLOGGED.format(statement.encode().hex()))
@@ -176,9 +216,3 @@ def _write(process: "subprocess.Popen[bytes]", line: str) -> None:
     with suppress(BrokenPipeError):  # its stderr has the reason
         stdin.write(f"{line}\n".encode())
         stdin.flush()
-
-
-@cache
-def query(name: str) -> str:
-    """Return the SQL in a file of templates/import."""
-    return (PROJECT / "templates" / "import" / f"{name}.sql").read_text()
