@@ -49,11 +49,12 @@ def explain(cluster: Cluster, time: float | None) -> None:
     click.echo(report.text())
     name = f"why-{cluster.general.name}-{local(chosen.at):%Y%m%d-%H%M%S}"
     try:
-        click.echo(f"\nFor the post-mortem: {save(name, report.markdown())}")
+        path = save(name, report.markdown())
     except OSError as error:
         raise ClusterError(
             f"could not write {name}.md: {error.strerror}", "Run this in another folder, with -c."
         ) from None
+    click.echo(f"\nFor the post-mortem: {path}")
 
 
 def save(name: str, text: str) -> Path:
