@@ -5,7 +5,7 @@ show whether a transaction or a restore point is in the archived WAL.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from itertools import pairwise
 
@@ -80,12 +80,15 @@ def timeline_history(archive: Archive, timeline: int) -> tuple[HistoryEntry, ...
             f"Archive {timeline:08X}.history from a member's pg_wal,"
             ' see "Restore the cluster to a point in time" in docs/restore.md.',
         )
-    history, begin = [], 0
+    history, begin = list[HistoryEntry](), 0
     for line in archive.histories.get(timeline, "").splitlines():
         words = line.split()
         if len(words) >= 2 and words[0].isdigit() and LSN.fullmatch(words[1]):
             end = parse_lsn(words[1])
             history.append(HistoryEntry(int(words[0]), begin, end))
+            # A restore to a time before a failover still lists the timelines that it gave up.
+            history = [entry for entry in history if entry.begin <= end]
+            history[-1] = replace(history[-1], end=end)
             begin = end
     return (*history, HistoryEntry(timeline, begin, None))
 

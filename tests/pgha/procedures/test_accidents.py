@@ -89,6 +89,14 @@ def test_the_search_reads_the_segments_that_recovery_would() -> None:
     assert pitr.segments_of(ARCHIVE, HISTORY) == expected
 
 
+def test_a_restore_gives_up_the_timelines_after_its_target() -> None:
+    lines = "1\t0/3000100\tfailover\n2\t0/9000000\tfailover\n3\t0/2000200\tbefore LSN 0/2000200"
+    archive = pitr.Archive(frozenset({segment_name(3, 9), segment_name(4, 2)}), {4: lines})
+    history = pitr.timeline_history(archive, 4)
+    assert pitr.segments_of(archive, history) == [segment_name(4, 2)]
+    assert not pitr.contains(history, 1, 0x3000000)
+
+
 def test_only_a_table_with_a_key_gets_the_command_for_rows() -> None:
     parts = [accident("TRUNCATE", "old", "name")]
     assert "--lost-rows" in accidents.undo(parts, HISTORY, lambda: [["my shop", "new", "name"]])
