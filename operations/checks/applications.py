@@ -56,7 +56,7 @@ def logins(_: Cluster, reports: Reports) -> CheckResult | None:
     """No role or database is locked, and no password expires within 14 days.
 
     For roles and databases outside the settings, it only warns.
-    Do: Run the statement in the hint. To lock a role for good, give it `NOLOGIN`.
+    Do: Run the statement in the hint. To lock a role permanently, give it `NOLOGIN`.
     """
     primary = {name: report for name, report in reports.items() if report and report.is_primary}
     return _result("logins", primary, "no role or database is locked, no password expires soon")
