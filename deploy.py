@@ -44,7 +44,7 @@ if run.begin_phase("system"):
     system.deploy(node)
 if run.begin_phase("firewall"):
     firewall.deploy(node)
-if run.begin_phase("ssh_trust") and node.host.has_backup_peers:
+if run.begin_phase("ssh_trust") and node.has_backup_peers:
     ssh_trust.deploy(node)
 for secrets in host.loop(steps):  # only a new CA takes more than one step
     save_secrets(node, secrets)
@@ -56,7 +56,7 @@ for secrets in host.loop(steps):  # only a new CA takes more than one step
         etcd.deploy(node, secrets)
     if run.begin_phase("patroni") and node.is_postgres:
         patroni.deploy(node, secrets)
-    if run.begin_phase("pgbackrest") and node.is_repository:
+    if run.begin_phase("pgbackrest") and node.takes_backups:
         pgbackrest.start_backups(node, secrets)
     if run.begin_phase("haproxy"):
         for proxy in host.loop(list(node.cluster.haproxy_hosts)):  # a restart ends sessions

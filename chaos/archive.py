@@ -13,7 +13,7 @@ _SWITCH_WAL = (
 
 def problems(target: Target) -> list[str]:
     """Return what is wrong with the archive, after the current WAL segment has reached it."""
-    primary, repository = target.primary(), target.cluster.repository.name
+    primary, repository = target.primary(), target.cluster.backup_hosts[0].name
     segment = target.control.shell(primary, _SWITCH_WAL)
     is_archived = (
         "cd / && runuser -u postgres -- psql -XAtqc"

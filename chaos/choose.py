@@ -52,7 +52,8 @@ def all_hosts(target: Target, random: Random) -> list[str]:
     """Return all hosts: passive HAProxy hosts first, the primary last."""
     active = target.active_haproxy()
     proxies = sorted(target.names("haproxy"), key=lambda name: name == active)
-    return [*proxies, target.cluster.repository.name, *replicas_then_primary(target, random)]
+    repository = [host.name for host in target.cluster.hosts if host.is_repository]
+    return [*proxies, *repository, *replicas_then_primary(target, random)]
 
 
 def all_hosts_in_any_order(target: Target, random: Random) -> list[str]:

@@ -12,12 +12,13 @@ missing (INSERT … SELECT), then drop the schema.
 """
 
 from operations import preflight
+from operations.pgbackrest import place
 from operations.procedures.restore import recover, tables
 from operations.secrets import require_secrets
 
 node = preflight.enter()
 
-if node.is_repository:
+if place.is_here(node):
     request = tables.request_of_run(node.cluster)
     secrets = require_secrets("loading needs the application's password") if request.load else None
     recover.flush_wal(node=node)

@@ -8,8 +8,9 @@ week.
 
 from operations import preflight
 from operations.checks import backups
+from operations.pgbackrest import place
 
 node = preflight.enter()
 
-if node.is_repository:
+if place.is_here(node):
     backups.run_restore_test(node=node)

@@ -12,6 +12,7 @@ from operations import operation, record, run
 from operations.findings import read_report, words
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
+from operations.pgbackrest import place
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
 from operations.util import connection
 from operations.util.reading import read
@@ -264,7 +265,7 @@ def _live_page(cluster: Cluster, monitoring: Host) -> str:
 
 def last_backup(cluster: Cluster) -> str:
     """Return the newest backup in one line, or why it is unknown."""
-    repository = cluster.repository.name
+    repository = place.name(cluster)
     if repository not in run.active_hosts():
         is_down = repository in connection.down()
         return f"unknown, because {repository} is {'down' if is_down else 'not part of this run'}"

@@ -51,7 +51,12 @@ class Cluster(Settings):
         return next(host for host in self.hosts if host.name == name)
 
     def group(self, name: str) -> tuple[Host, ...]:
-        """Return the hosts of a group in the order of the inventory; "" is all hosts."""
+        """Return the hosts of a group in the order of the inventory; "" is all hosts.
+
+        Without a repository host, the members do the work of the group pgbackrest.
+        """
+        if name == "pgbackrest" and not self.has_repository_host:
+            name = "postgres"
         return tuple(host for host in self.hosts if name in ("", *host.groups))
 
     @property
@@ -67,13 +72,22 @@ class Cluster(Settings):
         return self.group("haproxy")
 
     @property
-    def repository(self) -> Host:
-        return self.group("pgbackrest")[0]
+    def backup_hosts(self) -> tuple[Host, ...]:
+        """Return the hosts that have the keys of the repositories, take backups and check them."""
+        return self.group("pgbackrest")
+
+    @property
+    def has_repository_host(self) -> bool:
+        return any(host.is_repository for host in self.hosts)
 
     def backup_peers(self, host: Host) -> tuple[Host, ...]:
         """Return the hosts that pgBackRest on `host` connects to, and accepts connections from."""
-        peers = self.postgres_members if host.is_repository else (self.repository,)
-        return tuple(peer for peer in peers if peer != host)
+        return tuple(peer for peer in self._backup_peers_in(self, host) if peer != host)
+
+    def _backup_peers_in(self, site: "Cluster", host: Host) -> tuple[Host, ...]:
+        members = site.postgres_members if host in self.backup_hosts else ()
+        takers = site.backup_hosts if host.is_postgres else ()
+        return tuple(peer for peer in site.hosts if peer in (*members, *takers))
 
     @property
     def has_gate(self) -> bool:
@@ -92,12 +106,7 @@ class Cluster(Settings):
 
     def site_backup_peers(self, host: Host) -> tuple[Host, ...]:
         """Return the hosts of the other site whose pgBackRest connects to `host`."""
-        return tuple(
-            peer
-            for peer in (self.other.hosts if self.other else ())
-            if (peer.is_postgres and host.is_repository)
-            or (peer.is_repository and host.is_postgres)
-        )
+        return self._backup_peers_in(self.other, host) if self.other else ()
 
     @property
     def site_backup_port(self) -> int:
@@ -239,7 +248,7 @@ class Cluster(Settings):
 
     def _backup_ports(self, host: Host) -> list[int]:
         """Return the ports of pgBackRest's servers: for this cluster, and for the other site."""
-        has_own = self.pgbackrest.transport == "tls" and host.has_backup_peers
+        has_own = self.pgbackrest.transport == "tls" and bool(self.backup_peers(host))
         has_shared = bool(self.site_backup_peers(host))
         return [self.pgbackrest.tls_port] * has_own + [self.site_backup_port] * has_shared
 
@@ -259,8 +268,7 @@ class Cluster(Settings):
             ]
         if host.is_postgres:
             rules += self._member_rules()
-        if self.pgbackrest.transport == "tls" and host.has_backup_peers:
-            peers = cidrs(self.backup_peers(host))
+        if self.pgbackrest.transport == "tls" and (peers := cidrs(self.backup_peers(host))):
             rules.append(FirewallRule(self.pgbackrest.tls_port, "pgBackRest", peers))
         if peers := cidrs(self.site_backup_peers(host)):
             rules.append(FirewallRule(self.site_backup_port, "backups for the other site", peers))
@@ -282,7 +290,7 @@ class Cluster(Settings):
 
     def _member_rules(self) -> list[FirewallRule]:
         users = cidrs((*self.of_both_sites("postgres"), *self.of_both_sites("haproxy")))
-        repository = cidrs([self.repository])
+        repository = cidrs(self.backup_hosts)
         # With two sites, the repository host needs to know which one has the primary.
         readers = unique(users, self.monitors, repository if self.other else ())
         clients = unique(users, repository, self.direct_client_networks)
@@ -334,9 +342,13 @@ class Node:
         return self.host.is_haproxy
 
     @property
-    def is_repository(self) -> bool:
-        return self.host.is_repository
+    def takes_backups(self) -> bool:
+        return self.host in self.cluster.backup_hosts
+
+    @property
+    def has_backup_peers(self) -> bool:
+        return bool(self.cluster.backup_peers(self.host))
 
     @property
     def uses_pgbackrest(self) -> bool:
-        return self.is_postgres or self.is_repository
+        return self.is_postgres or self.host.is_repository

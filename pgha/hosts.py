@@ -30,11 +30,6 @@ class Host:
         return "pgbackrest" in self.groups
 
     @property
-    def has_backup_peers(self) -> bool:
-        """Whether pgBackRest connects to other hosts. A cluster of one host has both roles here."""
-        return self.is_postgres != self.is_repository
-
-    @property
     def is_monitoring(self) -> bool:
         return "monitoring" in self.groups
 

@@ -74,9 +74,9 @@ def has_only_firewalld() -> bool:
 def _ssh_rule(node: Node) -> FirewallRule:
     """Return who logs in here for backups and clones. SSH is never closed to others."""
     cluster = node.cluster
-    has_logins = cluster.pgbackrest.transport == "ssh" and node.host.has_backup_peers
+    has_logins = cluster.pgbackrest.transport == "ssh" and node.has_backup_peers
     peers = cidrs(cluster.backup_peers(node.host) if has_logins else ())
-    readers = tuple(f"{each.address}/32" for each in cluster.clone.readers if node.is_repository)
+    readers = tuple(f"{each.address}/32" for each in cluster.clone.readers if node.takes_backups)
     return FirewallRule(node.ssh_port, "SSH for backups", unique(peers, readers))
 
 

@@ -24,7 +24,7 @@ def written_directories(node: Node) -> list[str]:
         paths += [cluster.postgresql.data_dir, SPOOL]
     if node.is_etcd:
         paths.append(cluster.etcd.data_dir)
-    if node.is_repository:
+    if node.takes_backups:
         paths += [*local_directories(cluster), cluster.pgbackrest.restore_test_path]
     if node.uses_pgbackrest:
         paths.append("/tmp")  # noqa: S108

@@ -167,11 +167,12 @@ def require_same_pgbackrest(node: Node) -> None:
 
 
 def refuse_other_pgbackrest(node: Node) -> None:
-    """Refuse to continue if the repository host has another version of pgBackRest.
+    """Refuse to continue if a peer, such as the repository host, has another version of pgBackRest.
 
     pgBackRest only communicates with its own version.
     """
-    package, repository = Program.PGBACKREST.package(node.platform), node.cluster.repository.name
+    package = Program.PGBACKREST.package(node.platform)
+    repository = (*node.cluster.backup_peers(node.host), node.host)[0].name
     version = versions(node, node.name).get(package)
     try:
         other = versions(node, repository).get(package)

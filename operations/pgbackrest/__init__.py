@@ -1,7 +1,7 @@
 """pgBackRest: WAL archiving, scheduled backups and their checks, and clones."""
 
 from operations import ssh_trust
-from operations.pgbackrest import clones, former, hosts, repositories, restore_test, site
+from operations.pgbackrest import clones, former, hosts, place, repositories, restore_test, site
 from operations.util import selinux
 from pgha.cluster import Node
 from pgha.secrets import Secrets
@@ -10,7 +10,7 @@ from pgha.secrets import Secrets
 def configure(node: Node, secrets: Secrets) -> None:
     """Configure pgBackRest before PostgreSQL first starts, so that no WAL is left out."""
     site.configure(node=node, secrets=secrets)
-    if node.is_repository:
+    if node.takes_backups:
         hosts.configure_repository_host(node=node, secrets=secrets)
         directories = repositories.local_directories(node.cluster)
         selinux.label(node.platform, dict.fromkeys(directories, selinux.DATABASE))
@@ -24,8 +24,12 @@ def configure(node: Node, secrets: Secrets) -> None:
         clones.deploy_source(node)
 
 
-def start_backups(node: Node, secrets: Secrets) -> None:
-    """Create the stanza and the first backup, and schedule the checks of the backups."""
-    hosts.create_stanza(node=node)
+def start_backups(node: Node, secrets: Secrets, primary: str = "") -> None:
+    """Create the stanza and the first backup, and schedule the checks of the backups.
+
+    + primary: its name, if other members may be stopped
+    """
+    if place.is_here(node, primary):
+        hosts.create_stanza(node=node)
     clones.deploy_readers(node, secrets)
     restore_test.install_timers(node=node, secrets=secrets)

@@ -62,7 +62,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
     desired: list[File | Directory] = [
         _directory(SPOOL),
         _directory("/var/log/pgbackrest"),
-        *([] if node.is_repository else [_config_file(config)]),  # that one has these options, too
+        *([] if node.takes_backups else [_config_file(config)]),  # that one has these options, too
         File(ARCHIVE_GET, archive_get, mode="755"),
         File(CREATE_REPLICA, create_replica, mode="755"),
         *_archive_command(node, secrets),
@@ -204,7 +204,7 @@ def _database_config(
     node: Node, secrets: Secrets, numbers: list[int], spool: str, lock: str = ""
 ) -> str:
     """Return how PostgreSQL reaches some repositories: directly, if this host has them."""
-    own = repositories.options_by_number(node.cluster, secrets) if node.is_repository else {}
+    own = repositories.options_by_number(node.cluster, secrets) if node.takes_backups else {}
     return _render(DATABASE_CONF, node, numbers=numbers, own=own, spool=spool, lock=lock)
 
 
@@ -217,7 +217,7 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
         spool, lock = f"{SPOOL}/{repository.name}", f"{SOCKET_DIR}/pgbackrest-{repository.name}"
         config = _database_config(node, secrets, [number], spool, lock)
         path = f"{PUSH_CONFIG}-{repository.name}.conf"
-        mode = "600" if node.is_repository else "640"  # see _config_file
+        mode = "600" if node.takes_backups else "640"  # see _config_file
         desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
     configs = [item.path for item in desired if isinstance(item, File)]
     script = files.render(
@@ -239,7 +239,7 @@ def _server_unit(node: Node) -> list[File]:
 
 def _server_names(node: Node) -> list[str]:
     """Return the unit of pgBackRest's server, which only the transport TLS needs."""
-    is_needed = node.cluster.pgbackrest.transport == "tls" and node.host.has_backup_peers
+    is_needed = node.cluster.pgbackrest.transport == "tls" and node.has_backup_peers
     return [SERVER] if is_needed else []
 
 

@@ -57,7 +57,7 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
     if node.is_postgres:
         workers = cluster.pgbackrest.workers(node.cores)
         desired.append(File(CLIENT_CONFIG, render("site-repository.conf", workers=workers)))
-    if node.is_repository:
+    if node.takes_backups:
         script = render("pgha-site-pgbackrest", included=INCLUDED, ca_file=CA_FILE)
         desired += [
             File(f"{INCLUDED}/members.conf", render("site-members.conf", socket_dir=SOCKET_DIR)),

@@ -94,7 +94,7 @@ def refuse_partial_repositories(node: Node, own: Record) -> None:
     if not node.uses_pgbackrest or _repositories(own.settings) in (None, wanted):
         return
     active = run.active_hosts()
-    for member in (*node.cluster.postgres_members, node.cluster.repository):
+    for member in (*node.cluster.postgres_members, *node.cluster.backup_hosts):
         other = _read(node, member.name) if member.name not in active else None
         if other and _repositories(other.settings) not in (None, wanted):
             raise ClusterError(
@@ -108,7 +108,7 @@ def refuse_partial_transport(node: Node) -> None:
     """Refuse to change the transport on some hosts only: archiving would fail on the others."""
     cluster = node.cluster
     active = run.active_hosts()
-    members = (*cluster.postgres_members, cluster.repository)
+    members = dict.fromkeys((*cluster.postgres_members, *cluster.backup_hosts))
     missing = [member.name for member in members if member.name not in active]
     missing += [f"the phase {phase}" for phase in TRANSPORT_PHASES if not run.includes_phase(phase)]
     if not missing:

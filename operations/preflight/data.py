@@ -8,6 +8,7 @@ from facts.pgbackrest import PgbackrestInfo
 from facts.together import Request
 from operations import run
 from operations.patroni import parameters, tablespaces
+from operations.pgbackrest import place
 from operations.secrets import SECRETS_LOST, secrets_are_new
 from operations.util.reading import read, read_if_up
 from pgha.cluster import ETCDCTL, Cluster, Node
@@ -84,7 +85,7 @@ def _require_space(node: Node, free_mib: int) -> None:
     """Refuse a disk without room for a new replica, which is as large as the newest backup."""
     cluster = node.cluster
     # Without an answer, the replica will be a copy of the primary.
-    info = read_if_up(PgbackrestInfo, cluster.repository.name, stanza=cluster.stanza)
+    info = read_if_up(PgbackrestInfo, place.name(cluster), stanza=cluster.stanza)
     backup_mib = info["backups"][-1]["size"] >> 20 if info and info["backups"] else 0
     if free_mib < max(backup_mib, cluster.postgresql.min_free_mib):
         raise ClusterError(
@@ -97,7 +98,7 @@ def _require_space(node: Node, free_mib: int) -> None:
 def _refuse_empty_cluster(node: Node) -> None:
     """Refuse to create an empty cluster if the repository has backups of a lost one."""
     cluster = node.cluster
-    repository = cluster.repository.name
+    repository = place.name(cluster)
     try:
         for member in cluster.postgres_members:
             if member.name != node.name:

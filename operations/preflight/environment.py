@@ -120,7 +120,7 @@ def _directories(node: Node) -> dict[str, str]:
         directories["etcd_data_dir"] = cluster.etcd.data_dir
     if node.is_postgres:
         directories["postgresql_data_dir"] = cluster.postgresql.data_dir
-    if node.is_repository:
+    if node.takes_backups:
         main, *others = repositories.local_directories(cluster)
         directories["pgbackrest_repository_path"] = main
         directories |= {f"the repository {path}": path for path in others}

@@ -33,7 +33,8 @@ def choose() -> None:
         state.limit_hosts = selected[:1]
         return
     known = {each.name: each for each in run.cluster().hosts}
-    used = [h for h in selected if h.name not in known or known[h.name].groups & {*task.uses}]
+    useful = {each.name for group in task.uses for each in run.cluster().group(group)}
+    used = [each for each in selected if each.name not in known or each.name in useful]
     _refuse_examples(selected[0])
     _connect(used, is_hasty=task.name == "status")
     down = connection.down()

@@ -68,7 +68,7 @@ def refuse(node: Node, foreign: Foreign, is_deployed: bool = False) -> None:
     home, _, shell = foreign["postgres"].partition(":")
     if node.uses_pgbackrest and home:
         _require_usable_home(node, home.rstrip("/"))
-    is_over_ssh = node.host.has_backup_peers and node.cluster.pgbackrest.transport == "ssh"
+    is_over_ssh = node.has_backup_peers and node.cluster.pgbackrest.transport == "ssh"
     if is_over_ssh and shell.endswith(("/nologin", "/false")):
         raise ClusterError(
             f"the user postgres on {node.name} has the shell {shell}, so no SSH login is possible",

@@ -68,7 +68,7 @@ def _require_access(node: Node) -> None:
     for port, hosts in (
         (other.postgresql.port, other.postgres_members),
         (other.patroni.rest_port, other.postgres_members),
-        (other.site_backup_port, (other.repository,)),
+        (other.site_backup_port, other.backup_hosts),
     ):
         targets = [f"{each.address}:{port}" for each in hosts]
         errors = read(ConnectionErrors, targets=targets, seconds=3) or {}

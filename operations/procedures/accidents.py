@@ -18,6 +18,7 @@ from facts.catalog import CatalogRows, ControlFile, KeyedTables
 from facts.each_database import EachDatabase
 from facts.patroni import PatroniStatus
 from operations import preflight, run, sessions
+from operations.pgbackrest import place
 from operations.pgbackrest.restore_test import RESTORE_TEST_CONFIG
 from operations.procedures.psql import Tools
 from operations.procedures.restore.source import archive_now, own_repository, read_repository
@@ -63,7 +64,7 @@ class Question:
 
 
 def show(cluster: Cluster, question: Question, is_json: bool) -> None:
-    node = sessions.member(cluster.repository.name)
+    node = sessions.member(place.name(cluster))
     # The catalog comes first: each change that it contains has to be in the WAL, too.
     catalog, notes = _from_replica(CatalogRows), archive_now(node)
     if not catalog:

@@ -115,7 +115,7 @@ def exchange_keys(node: Node, peers: list[Host], replaced: list[str]) -> Command
         info = read(HostIdentity, on=peer.name, _sudo=False)
         port = ports[peer.address] = (info["ssh_port"] if info else 0) or SSH_PORT
         address = peer.address if port == SSH_PORT else f"[{peer.address}]:{port}"
-        authorized.append(f"{_restrictions(peer)} {keys['public_key']}{marker}")
+        authorized.append(f"{_restrictions(node.cluster, peer)} {keys['public_key']}{marker}")
         known_hosts += [f"{address} {key}{marker}" for key in keys["host_keys"]]
     desired = _files(node, ports, authorized, known_hosts)
     current = files.read(desired, also=[CA_FILE])
@@ -193,9 +193,9 @@ def _unmarked(lines: list[str]) -> list[str]:
     return [line for line in lines if not line.rpartition(" ")[2].startswith(MARKER)]
 
 
-def _restrictions(peer: Host) -> str:
+def _restrictions(cluster: Cluster, peer: Host) -> str:
     """Return the options of a peer's key in authorized_keys: what it can run, and from where."""
-    role = "repository" if peer.is_repository else "database"
+    role = "repository" if peer in cluster.backup_hosts else "database"
     return f'restrict,command="{SSH_FILTER} {role}",from="{peer.address}"'
 
 

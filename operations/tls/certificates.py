@@ -129,7 +129,7 @@ def publish_expiry(node: Node) -> Commands:
 
     # On the repository host, also a former one, checks of the backups write to the same directory.
     folder = node.cluster.pgbackrest.metrics_path
-    desired = owned_by("postgres" if node.is_repository else "root")
+    desired = owned_by("postgres" if node.takes_backups else "root")
     current = files.read(desired)["paths"].get(folder)
     if current and current["user"] == "postgres":
         desired = owned_by("postgres")

@@ -39,7 +39,10 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
             lines.append(f"hostssl postgres replicator {network} scram-sha-256")
     # day2/restore_table.py loads restored tables as the owner of their database.
     lines += [
-        f"hostssl {name} {database.owner} {cluster.repository.address}/32 scram-sha-256"
+        f"hostssl {name} {database.owner} {loader.address}/32 scram-sha-256"
+        for loader in cluster.backup_hosts
+        # For a member with HAProxy, such a line would override the rules for all its clients.
+        if loader.is_repository or not loader.is_haproxy
         for name, database in cluster.databases.items()
     ]
     for proxy in cluster.of_both_sites("haproxy"):

@@ -126,14 +126,14 @@ def patronictl(arguments: Sequence[str]) -> None:
 @command(HEADING, context_settings=PASSED_ON)
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def pgbackrest(arguments: Sequence[str]) -> None:
-    """Run pgbackrest on the repository host.
+    """Run pgbackrest on a host that takes backups.
 
     \b
         pgha pgbackrest info
     """
     cluster = enter("pgbackrest")
     words = ("pgbackrest", f"--stanza={cluster.stanza}", *arguments)
-    sessions.execute(sessions.find([cluster.repository]), words)
+    sessions.execute(sessions.find(cluster.backup_hosts), words)
 
 
 @command(HEADING, "export-monitoring")

@@ -7,7 +7,7 @@ from time import time
 import click
 
 from operations import sessions
-from operations.pgbackrest import repositories
+from operations.pgbackrest import place, repositories
 from operations.procedures import accidents, put_back
 from pgha.errors import ClusterError
 from pgha.procedures.restore import names
@@ -50,7 +50,7 @@ def backup(kind: str, repository: str | None) -> None:
     # The journal has pgBackRest's progress.
     follow = f"journalctl -q -o cat -n 0 -f -u {unit} & systemctl start {unit}; status=$?"
     words = ["sh", "-c", f"{follow}; sleep 1; kill $!; exit $status"]
-    sessions.execute(cluster.repository.name, words, "root")
+    sessions.execute(place.name(cluster), words, "root")
 
 
 @command(HEADING, "accidents")

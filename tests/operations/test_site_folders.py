@@ -39,7 +39,7 @@ def test_a_folder_finds_the_other_one(tmp_path: Path, given):
     store.create(SECRETS, tmp_path / "lyon" / "secrets.yml")
     linked = folders.linked(cluster_with(cluster_standby=given), paris)
     assert linked.other is not None
-    assert (linked.other.repository.name, linked.other_ca) == ("far", OWN)
+    assert (linked.other.backup_hosts[0].name, linked.other_ca) == ("far", OWN)
 
 
 @pytest.mark.parametrize(

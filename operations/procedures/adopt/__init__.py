@@ -15,6 +15,7 @@ from operations import (
     ssh_trust,
 )
 from operations.patroni import members, parameters
+from operations.pgbackrest import place
 from operations.procedures.adopt import steps, trial
 from operations.procedures.adopt.steps import Adoption
 from operations.secrets import save_secrets
@@ -42,7 +43,7 @@ def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:
     run.barrier("pgbackrest")
     if node.uses_pgbackrest:
         pgbackrest.configure(node, secrets)
-    if node.host.has_backup_peers and node.cluster.pgbackrest.transport == "ssh":
+    if node.has_backup_peers and node.cluster.pgbackrest.transport == "ssh":
         ssh_trust.remove_unfiltered(node=node)
     run.barrier("etcd")
     if node.is_etcd:
@@ -75,6 +76,6 @@ def take_over(node: Node, secrets: Secrets, part: Adoption) -> None:
             steps.restart(node=node, secrets=secrets)
             members.wait_healthy(node=node)
     run.barrier("end the adoption")
-    if node.is_repository:
+    if place.is_here(node):
         steps.renew_backup(node=node)
     steps.step(title="Allow deploys", argument="done")

@@ -38,7 +38,7 @@ def deploy(node: Node) -> None:
     run.barrier("system")
     system.deploy(node)
     run.barrier("ssh_trust")
-    if node.host.has_backup_peers:
+    if node.has_backup_peers:
         ssh_trust.deploy(node)
 
 

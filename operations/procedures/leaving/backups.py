@@ -5,7 +5,7 @@ from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
 from operations import Commands, operation, run
-from operations.pgbackrest import hosts, repositories
+from operations.pgbackrest import hosts, place, repositories
 from operations.procedures.leaving import traces
 from operations.procedures.leaving.services import remove_command, rmdir_command
 from operations.procedures.restore.plan import stamp
@@ -52,7 +52,7 @@ def set_aside(node: Node) -> Commands:
 def delete(node: Node) -> Commands:
     """Delete this cluster's backups in all repositories, also those that were set aside before."""
     cluster, directories = node.cluster, repositories.local_directories(node.cluster)
-    others = elsewhere(cluster) if node.is_repository else {}
+    others = elsewhere(cluster) if place.is_here(node) else {}
     if others and traces.matching([], [hosts.CONFIG]):
         yield hosts.pgbackrest_command(cluster, "stop --force")
         for number in others:

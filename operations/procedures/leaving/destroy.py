@@ -5,7 +5,7 @@ from pyinfra.api import StringCommand
 
 from facts.lock import FILE as LOCK
 from operations import Commands, operation, preflight, run, status
-from operations.pgbackrest import repositories
+from operations.pgbackrest import place, repositories
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.leaving import backups, services, software, traces, uninstall
 from operations.procedures.leaving.traces import PARTS
@@ -97,10 +97,7 @@ def confirm(cluster: Cluster) -> None:
             fate = "has nothing of it"
         lines.append(f"  {member.name} {fate}")
     places = [
-        *(
-            f"{path} on {cluster.repository.name}"
-            for path in repositories.local_directories(cluster)
-        ),
+        *(f"{path} on {place.name(cluster)}" for path in repositories.local_directories(cluster)),
         *(f"the repository {name}" for name in backups.elsewhere(cluster).values()),
     ]
     if deletes_backups:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from operations import sessions
+from operations.pgbackrest import place
 from operations.procedures.psql import LOCK_TIMEOUT, SessionError
 from operations.procedures.put_back import database, rows, tables
 from operations.procedures.put_back.copy import Database, on_primary, restored
@@ -39,7 +40,7 @@ class Request:
 
 
 def restore(cluster: Cluster, request: Request) -> None:
-    node = sessions.member(cluster.repository.name)
+    node = sessions.member(place.name(cluster))
     live = on_primary(sessions.primary(), request.database)
     if not request.tables:
         if not request.puts_back:

@@ -7,6 +7,7 @@ single tables instead, and does not change the cluster.
 from operations import checks, patroni, pgbouncer, postgresql, run
 from operations.monitoring import exporters
 from operations.patroni import dynamic_config
+from operations.pgbackrest import place
 from operations.postgresql import databases
 from operations.procedures.restore import finish, members, recover, undo
 from operations.procedures.restore.plan import RestorePlan
@@ -44,7 +45,7 @@ def _recover(node: Node, plan: RestorePlan) -> None:
     run.barrier("restore, while the cluster runs")
     if run.is_member(node):
         recover.write_plan(node=node, plan=plan)
-    if node.is_repository and not plan.is_undo:
+    if place.is_here(node, plan.host) and not plan.is_undo:
         recover.flush_wal(
             node=node, repository=plan.repository, is_same_database=not plan.replaces_database
         )
@@ -77,7 +78,7 @@ def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
 def _recreate_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     """Back up the restored database, and re-create the replicas from that backup."""
     run.barrier("back it up")
-    if node.is_repository:
+    if place.is_here(node, plan.host):
         finish.upgrade_stanza(node=node, plan=plan)
         finish.take_full_backup(node=node, plan=plan)
     run.barrier("re-create the replicas")
@@ -99,7 +100,7 @@ def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     done. Without them, a run that continues the undo would stop the cluster again.
     """
     run.barrier("finish")
-    if node.is_repository:
+    if node.takes_backups:
         finish.start_missed_checks(node=node)
     if run.is_member(node) and node.name != plan.host:
         finish.finish(node=node, plan=plan)

@@ -11,6 +11,7 @@ from facts.archive import ArchivedSegment
 from facts.as_owner import AS_OWNER
 from facts.restorable import ArchiveListing
 from operations import Commands, operation, postgresql
+from operations.pgbackrest import place
 from operations.pgbackrest.clones import SOURCE_CONFIG
 from operations.procedures.restore.plan import (
     RestorePlan,
@@ -130,14 +131,14 @@ def promote(node: Node, plan: RestorePlan) -> Commands:
         # refuses the WAL of a second timeline with the same ID.
         archive = read(
             ArchiveListing,
-            on=cluster.repository.name,
+            on=place.name(cluster),
             fresh=True,
             stanza=cluster.stanza,
             repository=plan.repository,
         )
         if archive is None:
             raise ClusterError(
-                f"could not read the timelines in the archive on {cluster.repository.name}",
+                f"could not read the timelines in the archive on {place.name(cluster)}",
                 "Repair the repository, then run this again to continue.",
             )
         highest = max(plan.highest, archive.newest_timeline)

@@ -8,7 +8,7 @@ from pyinfra.api import FactBase
 from facts.archive import ArchivedSegment
 from facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from operations import postgresql, run, ssh_trust
-from operations.pgbackrest import repositories
+from operations.pgbackrest import place, repositories
 from operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
 from operations.util.reading import read
 from operations.util.screen import step
@@ -60,7 +60,7 @@ def selected_repository(cluster: Cluster) -> BackupSource:
 def own_repository(cluster: Cluster, name: str) -> BackupSource:
     """Return a repository of this cluster; raises ClusterError if there is none of that name."""
     number = repositories.find_number(cluster, name)
-    return BackupSource(f"repository {name}", cluster.repository.name, cluster.stanza, number)
+    return BackupSource(f"repository {name}", place.name(cluster), cluster.stanza, number)
 
 
 def clone_source(node: Node) -> BackupSource:

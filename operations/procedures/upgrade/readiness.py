@@ -49,12 +49,12 @@ def _refuse_long_work(node: Node, action: str) -> None:
                 f"Wait until it has ended. To allow more than {limit} s, add"
                 f" {option('max_transaction_seconds', '3600')}.",
             )
-    repository = node.cluster.repository.name
-    for unit in read_if_up(StartingUnits, repository, True, pattern="pgbackrest-backup*") or ():
-        raise ClusterError(
-            f"cannot {action}: a backup is running, and would fail",
-            f"Wait until it has ended, or run `sudo systemctl stop {unit}` on {repository}.",
-        )
+    for name in (each.name for each in node.cluster.backup_hosts):
+        for unit in read_if_up(StartingUnits, name, True, pattern="pgbackrest-backup*") or ():
+            raise ClusterError(
+                f"cannot {action}: a backup is running, and would fail",
+                f"Wait until it has ended, or run `sudo systemctl stop {unit}` on {name}.",
+            )
 
 
 @operation("Wait until the cluster is healthy")

@@ -29,7 +29,7 @@ def difference(
         "Logins": _logins(cluster, primary, server),
         "Replication and backups": [
             *_replication(cluster, hosts[primary], server),
-            *_old_backups(cluster, hosts[cluster.repository.name]),
+            *_old_backups(cluster, hosts),
         ],
         "Parameters": _parameters(cluster, server),
     }
@@ -134,7 +134,8 @@ def _replication(cluster: Cluster, primary: OldHost, server: OldServer) -> Itera
     if slots := sorted({*server["physical_slots"]} - own):
         yield f"Patroni drops the physical replication slots {_names(slots)}."
     if "archive_command" in server["secret_parameters"] or server["running"]["archive_library"]:
-        yield f"WAL goes to {cluster.repository.name}, and not to your archive. Stop your backups."
+        archive = cluster.backup_hosts[0].name if cluster.has_repository_host else "the bucket"
+        yield f"WAL goes to {archive}, and not to your archive. Stop your backups."
     is_synchronous = bool(server["running"]["synchronous_standby_names"])
     if is_synchronous == (cluster.general.durability == "async"):
         waits = "no longer wait" if is_synchronous else "wait"
@@ -143,10 +144,10 @@ def _replication(cluster: Cluster, primary: OldHost, server: OldServer) -> Itera
         yield "The data has no checksums, so backups cannot detect damaged pages."
 
 
-def _old_backups(cluster: Cluster, old: OldHost) -> Iterator[str]:
-    if old["stanzas"]:
+def _old_backups(cluster: Cluster, hosts: Mapping[str, OldHost]) -> Iterator[str]:
+    for name in (each.name for each in cluster.backup_hosts if hosts[each.name]["stanzas"]):
         yield (
-            f"The backups of {_names(old['stanzas'])} stay, but {cluster.repository.name} loses"
+            f"The backups of {_names(hosts[name]['stanzas'])} stay, but {name} loses"
             f" their configuration. New ones go to {cluster.pgbackrest.repository_path}."
         )
         if cluster.pgbackrest.transport == "ssh":

@@ -78,7 +78,8 @@ def primary_of(cluster: Cluster, platform: Platform, hosts: Mapping[str, OldHost
     for member in cluster.hosts:
         _require_host(cluster, member.name, hosts[member.name], hosts[primary], servers[primary])
         clients.refuse_routers(member, hosts[member.name], bool(hosts[primary]["patronictl"]))
-    _require_own_repository(cluster, hosts[cluster.repository.name], servers[primary])
+    for each in cluster.backup_hosts:
+        _require_own_repository(cluster, each.name, hosts[each.name], servers[primary])
     return primary
 
 
@@ -160,9 +161,9 @@ def _require_host(
         )
 
 
-def _require_own_repository(cluster: Cluster, old: OldHost, server: OldServer) -> None:
+def _require_own_repository(cluster: Cluster, name: str, old: OldHost, server: OldServer) -> None:
     """The cluster takes over pgBackRest on this host, and may delete what is in its directory."""
-    name, path = cluster.repository.name, cluster.pgbackrest.repository_path
+    path = cluster.pgbackrest.repository_path
     for stanza, systems in old["stanzas"].items():
         if server["identifier"] not in systems and (systems or len(old["stanzas"]) > 1):
             raise ClusterError(

@@ -18,6 +18,7 @@ from operations import (
     status,
 )
 from operations.patroni import dynamic_config, failover_slots
+from operations.pgbackrest import place
 from operations.postgresql import databases
 from operations.procedures import switchover
 from operations.procedures.restore import recover
@@ -34,12 +35,12 @@ VERSIONED = ("postgresql_version", "postgresql_packages")
 
 
 def try_on_copy(node: Node, version: int) -> None:
-    """Test the upgrade on the repository host. No other host changes."""
+    """Test the upgrade on one host. No other host changes."""
     run.barrier("packages")
-    if node.is_repository:
+    if place.is_here(node):
         packages.deploy(at_version(node, version))
     run.barrier("test the upgrade")
-    if node.is_repository:
+    if place.is_here(node):
         recover.flush_wal(node=node)  # the copy gets what the user has just corrected
         trial.upgrade_copy(node=node, version=version)
 
@@ -54,7 +55,7 @@ def deploy(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     if is_upgraded:
         _configure_member(new, secrets)
         patroni.members.wait_healthy(node=new)
-    _back_up(new, secrets)
+    _back_up(new, secrets, plan.primary)
     _apply_settings(new, secrets, plan.primary, is_upgraded)
     if is_upgraded:
         members.remove_files(node=new)
@@ -130,7 +131,7 @@ def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         patroni.members.wait_healthy(node=old)
         # They may have been rotated since the upgrade.
         postgresql.set_system_passwords(node=old, secrets=secrets, has_replicas=False)
-    _back_up(old, secrets)
+    _back_up(old, secrets, first)
     run.barrier("replicas")
     if node.is_postgres and node.name != first:
         _configure_member(old, secrets)
@@ -154,11 +155,11 @@ def _configure_member(node: Node, secrets: Secrets) -> None:
     failover_slots.configure(node=node)
 
 
-def _back_up(node: Node, secrets: Secrets) -> None:
+def _back_up(node: Node, secrets: Secrets, primary: str) -> None:
     """Let the archive accept this version, and take its first full backup."""
     run.barrier("back up")
-    if node.is_repository:
-        pgbackrest.start_backups(node, secrets)
+    if node.takes_backups:
+        pgbackrest.start_backups(node, secrets, primary)
 
 
 def _apply_settings(node: Node, secrets: Secrets, first: str, is_running: bool) -> None:

@@ -1,4 +1,4 @@
-"""The test of a major upgrade, on a restored copy on the repository host."""
+"""The test of a major upgrade, on a restored copy."""
 
 import base64
 import shlex
@@ -94,7 +94,8 @@ def require_passed(node: Node, new: int) -> Report:
 
     `pg_upgrade --check` is not enough: it does not try to restore the schema.
     """
-    report = read(UpgradeReport, on=node.cluster.repository.name, path=_result(node))
+    reports = (read(UpgradeReport, h.name, path=_result(node)) for h in node.cluster.backup_hosts)
+    report = max(filter(None, reports), key=lambda each: each.finished, default=None)
     if report and report.is_for(node.platform.postgresql_version, new) and report.passed:
         return report
     raise ClusterError(
