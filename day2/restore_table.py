@@ -5,7 +5,7 @@
     ... --data load=yes                     # also load them into a new schema of the live database
     ... --data database=shop                # a whole database, or with tables=, tables of it
 
-The repository host restores a temporary copy of the cluster in the directory of the restore tests,
+The repository host, or a replica, restores a temporary copy in the directory of the restore tests,
 recovers it to the target, dumps the tables and deletes the copy. The targets are those of
 day2/restore.py. Loaded tables have columns and rows, but no indexes, keys or triggers: copy what is
 missing (INSERT … SELECT), then drop the schema.
@@ -13,7 +13,7 @@ missing (INSERT … SELECT), then drop the schema.
 
 from operations import preflight
 from operations.pgbackrest import place
-from operations.procedures.restore import recover, tables
+from operations.procedures.restore import recover, source, tables
 from operations.secrets import require_secrets
 
 node = preflight.enter()
@@ -21,7 +21,8 @@ node = preflight.enter()
 if place.is_here(node):
     request = tables.request_of_run(node.cluster)
     secrets = require_secrets("loading needs the application's password") if request.load else None
-    recover.flush_wal(node=node)
+    repository = source.selected_repository(node.cluster)
+    recover.flush_wal(node, repository.number, is_same_database=not repository.as_of)
     tables.dump(node=node, request=request)
     if secrets:
         tables.load(node=node, secrets=secrets, request=request)

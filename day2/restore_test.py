@@ -1,6 +1,7 @@
-"""Restore the newest backup into a temporary directory on the repository host, and check it.
+"""Restore the newest backup into a temporary directory, and check it.
 
     pyinfra inventory.py day2/restore_test.py -y
+    pyinfra inventory.py day2/restore_test.py -y --data repository=offsite
 
 The cluster is not affected, and the restored copy is deleted. A timer runs the same test every
 week.

@@ -45,9 +45,10 @@ class SwitchedWal(Fact[str | None]):
 IO_TIMEOUT = "--io-timeout=5"
 
 
-def pgbackrest(repository: int = 1, config: str = "") -> str:
+def pgbackrest(repository: int = 1, config: str = "", as_of: str = "") -> str:
     """Return a pgBackRest command line for one repository, to be followed by the stanza's name."""
     option = f"--config={shlex.quote(config)} " if config else ""
+    option += f"--repo-target-time={shlex.quote(as_of)} " if as_of else ""
     options = f"{option}--repo={repository} {IO_TIMEOUT} --log-level-console=off"
     return f"runuser -u postgres -- pgbackrest {options} --stanza"
 

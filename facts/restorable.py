@@ -14,6 +14,7 @@ from pgha.procedures.restore.pitr import Archive, Backup
 from pgha.wal import parse_lsn
 
 HISTORY = re.compile(r"history ([0-9A-F]{8})\.history")
+FILE_MISSING, NOT_DECRYPTED = "55", "95"  # exit statuses of pgBackRest
 SEGMENT = re.compile(r"[0-9A-F]{24}")
 
 
@@ -41,17 +42,18 @@ class RestorableBackups(PgbackrestFact[Restorable | None]):
     + repository: the number that pgBackRest's options have for it
     + config: a configuration file instead of pgBackRest's default one
     + database: the number of an earlier database; 0 for the present one
+    + as_of: read a bucket with versions as it was at this time
     """
 
     database = 0
 
     @override
     def command(
-        self, stanza: str, repository: int = 1, config: str = "", database: int = 0
+        self, stanza: str, repository: int = 1, config: str = "", database: int = 0, as_of: str = ""
     ) -> StringCommand:
         self.database = database
         return StringCommand(
-            f"{_backrest(stanza, repository, config)} date +%s;"
+            f"{_backrest(stanza, repository, config, as_of)} date +%s;"
             " backrest --output=json info || echo null"
         )
 
@@ -97,10 +99,10 @@ class BackupTablespaces(PgbackrestFact[dict[str, list[str]] | None]):
 
     @override
     def command(
-        self, stanza: str, labels: list[str], repository: int = 1, config: str = ""
+        self, stanza: str, labels: list[str], repository: int = 1, config: str = "", as_of: str = ""
     ) -> StringCommand:
         return StringCommand(
-            f"{_backrest(stanza, repository, config)} for label in {shlex.join(labels)}; do"
+            f"{_backrest(stanza, repository, config, as_of)} for label in {shlex.join(labels)}; do"
             ' backrest --output=json --set="$label" info || echo null; echo; done'
         )
 
@@ -127,7 +129,7 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
     @override
     def command(
         self, stanza: str, histories: bool = True, repository: int = 1, config: str = "",
-        database: int = 0,
+        database: int = 0, as_of: str = "",
     ) -> StringCommand:  # fmt: skip
         archive = shlex.quote(f"archive/{stanza}")
         read = (
@@ -137,7 +139,8 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         # There is one archive per major version or system identifier, such as 17-1 and 18-2. The
         # last one is in use.
         return StringCommand(
-            f"{_backrest(stanza, repository, config)} if ids=$(backrest repo-ls {archive}) &&"
+            f"{_backrest(stanza, repository, config, as_of)}"
+            f" if ids=$(backrest repo-ls {archive}) &&"
             f" id=$(echo \"$ids\" | grep -E '^[0-9]+-{database or '[0-9]+'}$'"
             " | sort -t- -k2n | tail -n1) &&"
             f' names=$(backrest repo-ls --recurse {archive}/"$id"); then echo "$names"'
@@ -161,7 +164,27 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         return Archive(frozenset(segments), histories)
 
 
-def _backrest(stanza: str, repository: int, config: str) -> str:
+class StanzaIsDamaged(PgbackrestFact[bool | None]):
+    """Return whether both copies of archive.info or backup.info are missing or overwritten.
+
+    A repository that does not answer is not damaged.
+    """
+
+    @override
+    def command(self, stanza: str, repository: int) -> StringCommand:
+        return StringCommand(
+            f"{_backrest(stanza, repository, '', '')} for kind in archive backup; do"
+            " for copy in '' .copy; do"
+            f" backrest repo-get $kind/{shlex.quote(stanza)}/$kind.info$copy"
+            " >/dev/null; printf '%s ' $?; done; echo; done"
+        )
+
+    @override
+    def process(self, output: list[str]) -> bool:
+        return any({*line.split()} <= {FILE_MISSING, NOT_DECRYPTED} for line in output if line)
+
+
+def _backrest(stanza: str, repository: int, config: str, as_of: str) -> str:
     """Return a shell function that runs pgBackRest without printing its errors."""
-    call = f"{pgbackrest(repository, config)} {shlex.quote(stanza)}"
+    call = f"{pgbackrest(repository, config, as_of)} {shlex.quote(stanza)}"
     return f'cd / && backrest() {{ {call} "$@" 2>/dev/null; }};'

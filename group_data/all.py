@@ -121,6 +121,9 @@ pgbouncer_query_wait_seconds = 60
 # --- Backups: schedules are OnCalendar expressions of systemd, and "" means never --------------
 # The repository host keeps backups and WAL in this directory.
 pgbackrest_repository_path = "/data/pgbackrest"
+# Backups and WAL go to this bucket instead, so the group pgbackrest can be empty. See "Create a
+# cluster with a bucket" in docs/bucket.md.
+pgbackrest_bucket = None
 # You can restore to any time within these days. The next backup deletes what is older.
 pgbackrest_retention_days = 14
 pgbackrest_full_schedule = "Sun 01:00"      # A full backup copies all data.
@@ -139,7 +142,7 @@ clone_source = None                         # `pgha clone` reads the backups of 
 pgbackrest_transport = "ssh"                # Hosts reach the repository over ssh or tls.
 pgbackrest_tls_port = 8432                  # pgBackRest listens here if the transport is tls.
 
-# --- Backup checks: they run on the repository host --------------------------------------------
+# --- Backup checks: they run on the repository host, or on a replica ---------------------------
 pgbackrest_check_schedule = "*:35"          # This check archives a WAL segment as a test.
 pgbackrest_verify_schedule = "Wed 03:00"    # This check reads and verifies all backups and WAL.
 # This check restores the newest backup.

@@ -41,7 +41,7 @@ def secrets_are_new() -> bool:
     if source.command:
         return False
     try:
-        return not source.path.exists()
+        return store.is_new(source.path)
     except OSError as error:  # a parent directory is closed to this user
         raise ClusterError(
             f"could not look for {source.path}: {error.strerror}",
@@ -54,7 +54,8 @@ def secrets_are_new() -> bool:
 def load_secrets() -> Secrets:
     """Return the cluster's secrets; without a secrets file, return new ones."""
     if secrets_are_new():
-        new = secret_values.generate(_new_ca(), run.cluster().password_roles)
+        keys = store.first_keys(secrets_source().path)
+        new = secret_values.generate(_new_ca(), run.cluster().password_roles, keys)
         return _with_shared_passwords(new)
     return store.read(secrets_source())
 

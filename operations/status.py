@@ -147,7 +147,7 @@ def what_is_missing(cluster: Cluster) -> list[str]:
         ("no failover", f"while {member.name} is down or restarts, so is the database"),
         ("no replica", "if its disk is lost, so are the commits that are not archived yet"),
     ]
-    if member.is_repository and len(cluster.pgbackrest.all_repositories) == 1:
+    if member.is_repository and not (cluster.pgbackrest.repositories or cluster.pgbackrest.bucket):
         rows.append(("no backup elsewhere", f"if {member.name} is lost, so are all backups"))
     hint = '  See "Start with one host" in docs/growing.md.'
     return ["", "This cluster is not highly available", *table(rows), hint]

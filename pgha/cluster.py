@@ -80,6 +80,15 @@ class Cluster(Settings):
     def has_repository_host(self) -> bool:
         return any(host.is_repository for host in self.hosts)
 
+    @property
+    def archives_on_replicas(self) -> bool:
+        """Return whether replicas run the archive_command, too (archive_mode is "always").
+
+        A site that follows has no primary, and archives WAL for its own backups. Without a
+        repository host, replicas keep each segment until it is in the bucket.
+        """
+        return bool(self.other) or not self.has_repository_host
+
     def backup_peers(self, host: Host) -> tuple[Host, ...]:
         """Return the hosts that pgBackRest on `host` connects to, and accepts connections from."""
         return tuple(peer for peer in self._backup_peers_in(self, host) if peer != host)

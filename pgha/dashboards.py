@@ -58,7 +58,7 @@ OVERVIEW = (
     ),
     _now(
         "Last backup",
-        "max(time() - pgha_check_last_backup_timestamp_seconds)",
+        "max(min by (repository) (time() - pgha_check_last_backup_timestamp_seconds))",
         "s",
         note="How long ago it ended; of several repositories, the oldest one.",
     ),

@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-REQUIRED_GROUPS = ("etcd", "postgres", "haproxy", "pgbackrest")
-GROUPS = (*REQUIRED_GROUPS, "monitoring")
+REQUIRED_GROUPS = ("etcd", "postgres", "haproxy")
+GROUPS = (*REQUIRED_GROUPS, "pgbackrest", "monitoring")
 
 
 @dataclass(frozen=True)

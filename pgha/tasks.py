@@ -83,6 +83,7 @@ def _harmless(name: str, script: str = "", options: str = "", **more: object) ->
 
 
 DEPLOYS = "phases replaced_hosts new_repository restarts new_data drop bootstrap rotate ca renew"
+TABLES = "target repository as_of tables database load"
 USUAL = REMOVAL | IMPORT
 # The members may be in any role, so these prevent no work on a single one.
 ROLES_ARE_FREE = USUAL | RESTORE | WAY_BACK | ADOPTION
@@ -101,7 +102,7 @@ TASKS = {task.name: task for task in (
     _harmless("client-certificate", "day2/client_certificate.py", "role", argument="role", uses=()),
     _harmless("export-monitoring", "day2/export_monitoring.py"),
 
-    Task("deploy", "deploy.py", DEPLOYS, may_exclude=True, runs_in=USUAL | OUTAGES),
+    Task("deploy", "deploy.py", f"{DEPLOYS} as_of", may_exclude=True, runs_in=USUAL | OUTAGES),
     Task("rotate passwords", "day2/rotate_passwords.py", f"secrets {DEPLOYS}", "secrets",
          may_exclude=True, runs_in=USUAL | PAUSED),
     Task("rotate certificates", "day2/rotate_certificates.py", DEPLOYS,
@@ -123,20 +124,21 @@ TASKS = {task.name: task for task in (
          needs=(), runs_in=~(PAUSED | NO_QUORUM)),
 
     _harmless("backup", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY)),
-    _harmless("test-backup", "day2/restore_test.py", uses=REPOSITORY, needs=REPOSITORY),
-    _harmless("restore-table", "day2/restore_table.py", "target repository tables database load",
+    _harmless("test-backup", "day2/restore_test.py", "repository",
+              uses=REPOSITORY, needs=REPOSITORY),
+    _harmless("restore-table", "day2/restore_table.py", TABLES,
               argument="tables", uses=DATA, needs=REPOSITORY),
-    Task("restore-table --load", "day2/restore_table.py", "target repository tables database load",
+    Task("restore-table --load", "day2/restore_table.py", TABLES,
          "tables", when="load", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY)),
     Task("restore-table --put-back", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY),
          site="writing"),
     _harmless("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
-    Task("restore", "day2/restore.py", "target repository confirm", "target", needs=DATA,
+    Task("restore", "day2/restore.py", "target repository as_of confirm", "target", needs=DATA,
          runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
     # Without a quorum, it can only cancel a restore that has stopped no member.
     Task("restore --undo", "day2/restore_undo.py", "target confirm", "target", needs=DATA,
          runs_in=USUAL | WAY_BACK | NO_PRIMARY | NO_QUORUM, finishes=RESTORE, site="writing"),
-    Task("clone", "day2/clone.py", "target confirm", "target", needs=DATA,
+    Task("clone", "day2/clone.py", "target as_of confirm", "target", needs=DATA,
          runs_in=USUAL | NO_PRIMARY, finishes=RESTORE, site="single"),
 
     Task("upgrade", "day2/upgrade.py", "reboot max_transaction_seconds",

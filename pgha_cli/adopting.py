@@ -48,9 +48,11 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
     addresses = dict.fromkeys([*existing, *(more or "").replace(",", " ").split()])
     paths = new.create(folder, {**given, "user": user, "database": ",".join(addresses)}, asks)
     file = folder / "group_data" / "all.py"
+    created = runpy.run_path(str(file))
+    bucket = created.get("pgbackrest_bucket")
     values = {
-        "clients": runpy.run_path(str(file))["cluster_client_networks"],
-        "repository": _repository_path(folder, user),
+        "clients": created["cluster_client_networks"],
+        **({"bucket": bucket} if bucket else {"repository": _repository_path(folder, user)}),
         **settings(old, server),
     }
     literals = {name: wrapped(value) for name, value in values.items()}

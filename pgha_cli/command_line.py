@@ -148,6 +148,17 @@ def options(*names: str) -> Callable[[F], F]:
     return decorate
 
 
+def backup_options(function: F) -> F:
+    """Add the options that say where the backups of a new cluster go."""
+    for flag, metavar, text in (
+        ("--endpoint", "SERVER", "The server of the bucket, if it is not that of AWS or Azure."),
+        ("--region", "NAME", "The region of a bucket in S3."),
+        ("--backup", "PLACE", "The repository host, or a bucket such as s3://NAME/PATH."),
+    ):
+        function = click.option(flag, metavar=metavar, help=text)(function)
+    return function
+
+
 def inventory() -> Path:
     """Return the inventory of the cluster that this command is about."""
     return folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))

@@ -11,6 +11,8 @@ import click
 from operations.util import files
 from pgha.errors import ClusterError
 from pgha.inventory.examples import BACKUP, DATABASE, HAPROXY
+from pgha.settings.literals import wrapped
+from pgha_cli import new_bucket
 
 NAME = re.compile(r"[a-z][a-z0-9-]{0,49}")
 TARGETS = {
@@ -29,7 +31,7 @@ EXAMPLES: dict[str, Any] = {
 QUESTIONS = {
     "database": "Addresses of the database hosts",
     "haproxy": "Addresses of the HAProxy hosts",
-    "backup": "Address of the repository host, for the backups",
+    "backup": "Where backups go: a bucket such as s3://NAME, or the address of a repository host",
     "clients": "Networks whose clients may connect",
     "user": "User that logs in to the hosts with SSH",
 }
@@ -50,17 +52,23 @@ def create(folder: Path, given: Mapping[str, str | None], asks: bool) -> list[Pa
     if any((folder / target).exists() for target in TARGETS):
         raise ClusterError(f"{folder} has a cluster already", "Choose another name, or edit it.")
     answers, examples = dict[str, Any](), EXAMPLES
+    bucket: dict[str, str] = {}
     for key in QUESTIONS:
         answers[key] = _answer(key, given.get(key), examples[key], asks)
+        if key == "backup" and "://" in answers[key]:
+            bucket = new_bucket.describe(answers[key], given, asks)
         if len(hosts := answers["database"]) == 1:  # by default, this host runs everything
             examples = EXAMPLES | {"haproxy": hosts, "backup": hosts[0]}
+    if bucket and answers["haproxy"] == [HAPROXY]:  # three hosts are a whole cluster
+        answers["haproxy"] = answers["database"]
+    answers["bucket"] = bucket and wrapped(bucket)
     written = []
     for target, template in TARGETS.items():
         path = folder / target
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(files.render(f"cluster/{template}", name=name, **answers))
         written.append(path)
-    return written
+    return written + (new_bucket.write_keys(bucket, folder / "secrets.yml", asks) if bucket else [])
 
 
 def _answer(key: str, given: str | None, example: Any, asks: bool) -> Any:

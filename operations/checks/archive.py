@@ -9,7 +9,7 @@ from facts.restorable import ArchiveListing
 from operations import run
 from operations.checks.patroni import way_back_on
 from operations.checks.result import NOTHING, CheckResult, result
-from operations.pgbackrest import repositories
+from operations.pgbackrest import claim, repositories
 from operations.postgresql import switch_wal
 from operations.util.reading import read, read_if_up
 from pgha import wal
@@ -66,6 +66,8 @@ def _errors(info: Repository | None) -> Mapping[int, str]:
 
 def _push_error(node: Node) -> str:
     """Return the error of the last attempt to archive on the primary, or ""."""
+    if (other := claim.of_other(node.cluster)) and other.hosts:
+        return claim.problem(node.cluster, other)
     active = run.active_hosts()
     for member in node.cluster.postgres_members:
         if member.name in active:

@@ -14,10 +14,11 @@ from operations.checks.result import CheckResult, result
 from operations.pgbackrest import repositories
 from operations.pgbackrest import restore_test as scheduled
 from operations.util import units
-from operations.util.reading import read
+from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
+from pgha.settings.repositories import MAIN
 from pgha.systems.logs import last_cause
 
 Facts = tuple[Repository | None, Mapping[str, UnitState] | None, float, Mapping[str, str]]
@@ -29,15 +30,24 @@ def collect(node: Node, _: Secrets) -> Facts:
     cluster = node.cluster
     timers = [*repositories.backup_timers(cluster), *scheduled.timers(cluster)]
     names = [*timers, *(timer.replace(".timer", ".service") for timer in timers)]
-    states = read(FilesAndUnits, paths=[], units=names)
-    found = states["units"] if states else {}
-    failed = [name for name, unit in found.items() if unit["active"] == "failed"]
-    return (
-        read(PgbackrestInfo, stanza=cluster.stanza),
-        found,
-        time.time(),
-        {name: _cause(read(LastRun, unit=name)) for name in failed},
-    )
+    found, causes = {}, {}
+    for source in _sources(cluster):
+        states = read_if_up(FilesAndUnits, source, paths=[], units=names)
+        for name, unit in states["units"].items() if states else ():
+            label = name if cluster.has_repository_host else f"{name} on {source}"
+            found[label] = unit
+            if unit["active"] == "failed":
+                causes[label] = _cause(read_if_up(LastRun, source, unit=name))
+    return read(PgbackrestInfo, stanza=cluster.stanza), found, time.time(), causes
+
+
+def _sources(cluster: Cluster) -> list[str]:
+    """Return the hosts of this run that may have run a scheduled job."""
+    return [each.name for each in cluster.backup_hosts if each.name in run.active_hosts()]
+
+
+def _where(cluster: Cluster) -> str:
+    return "On the repository host" if cluster.has_repository_host else "On the members"
 
 
 def _cause(last: UnitRun | None) -> str:
@@ -82,7 +92,7 @@ def backup(
         evidence.append(f"{prefix}{count}, the last ({last['type']}) {when} ago")
     problems += _unit_problems(units, causes or {})
     hint = (
-        "On the repository host, look at `pgbackrest info`, `systemctl list-timers` and `journalctl"
+        f"{_where(cluster)}, look at `pgbackrest info`, `systemctl list-timers` and `journalctl"
         " -u 'pgbackrest-backup*' -u 'pgha-check@*'`."
     )
     return result("; ".join(evidence), problems, hint)
@@ -96,18 +106,21 @@ def _unit_problems(units: Mapping[str, UnitState] | None, causes: Mapping[str, s
         if unit["active"] == "failed":
             cause = causes.get(name)
             problems.append(f"{name} failed: {cause}" if cause else f"{name} failed")
-        elif name.endswith(".timer") and (unit["active"], unit["enabled"]) != ("active", "enabled"):
+        elif ".timer" in name and (unit["active"], unit["enabled"]) != ("active", "enabled"):
             problems.append(f"{name} is {unit['active']} and {unit['enabled'] or 'not installed'}")
     return problems
 
 
-# --- checks that the repository host runs on a schedule ---------------------------------------
+# --- checks that run on a schedule ------------------------------------------------------------
 
 
 def collect_results(node: Node, _: Secrets | None = None) -> tuple[Results | None, float]:
     """Return the last results of the scheduled checks, and the time."""
     path = node.cluster.pgbackrest.metrics_path
-    return read(ScheduledCheckResults, path=path), time.time()
+    found = [read_if_up(ScheduledCheckResults, name, path=path) for name in _sources(node.cluster)]
+    runs = [pair for results in found for pair in (results or {}).items()]
+    newest = dict(sorted(runs, key=lambda pair: pair[1]["finished"]))
+    return None if all(results is None for results in found) else newest, time.time()
 
 
 def backup_verify(cluster: Cluster, results: Results | None, now: float) -> CheckResult:
@@ -129,14 +142,16 @@ def backup_verify(cluster: Cluster, results: Results | None, now: float) -> Chec
     return CheckResult("ok", f"all intact {age(now - min(finished))} ago")
 
 
-def restore_test(cluster: Cluster, results: Results | None, now: float) -> CheckResult:
+def restore_test(
+    cluster: Cluster, results: Results | None, now: float, job: str = "restore-test"
+) -> CheckResult:
     """A recent backup was restored, recovered to the end of the archive, and checked.
 
     The last test may be `verify_max_restore_test_age_days` old. It warns until the first test has
     ended.
     Do: See "A backup check failed" in docs/backups.md.
     """
-    last = _last_success(cluster, "restore-test", results, now)
+    last = _last_success(cluster, job, results, now)
     if isinstance(last, CheckResult):
         return last
     recovered = datetime.fromtimestamp(last["recovered_to"], UTC)
@@ -152,7 +167,7 @@ def _last_success(
 ) -> CheckResult | ScheduledCheckResult:
     """Return the last run of a scheduled check, or a result that says what is wrong with it."""
     unit, days = f"pgha-check@{job}", cluster.verify.max_restore_test_age_days
-    hint = f"On the repository host, `journalctl -u {unit}` shows why; `systemctl start {unit}`"
+    hint = f"{_where(cluster)}, `journalctl -u {unit}` shows why; `systemctl start {unit}`"
     hint += " runs it now."
     if results is None:
         return CheckResult("failed", f"could not read the result of {unit}", hint)
@@ -170,11 +185,13 @@ def _last_success(
 @operation("Run a restore test")
 def run_restore_test(node: Node) -> Commands:
     """Restore the newest backup into a temporary directory now, and print the result."""
-    unit = "pgha-check@restore-test.service"
-    yield from units.run(unit)
+    name = run.options().repository or MAIN
+    repositories.find_number(node.cluster, name)
+    job = scheduled.restore_job(name)
+    yield from units.run(f"pgha-check@{job}.service")
     if not state.is_executing:
         return
-    outcome = restore_test(node.cluster, *collect_results(node))
+    outcome = restore_test(node.cluster, *collect_results(node), job)
     if outcome.status != "ok":
         raise ClusterError(outcome.evidence, outcome.hint)
     run.report(outcome.evidence)

@@ -12,6 +12,7 @@ from operations.util import files, services, textfiles
 from operations.util.files import File
 from pgha.agents.findings import model
 from pgha.cluster import Node
+from pgha.wal import SEGMENT_BYTES
 
 DISKS, DISK_METRICS = "/usr/local/sbin/pgha-disks", "/run/pgha-disks/metrics"
 
@@ -46,7 +47,13 @@ def export_findings(node: Node) -> Commands:
 def export_disks(node: Node) -> Commands:
     if node.cluster.monitors:
         command = FreeSpace().command(written_directories(node)).get_raw_value()
-        script = files.render("monitoring/pgha-disks.j2", command=command, metrics=DISK_METRICS)
+        script = files.render(
+            "monitoring/pgha-disks.j2",
+            command=command,
+            metrics=DISK_METRICS,
+            data_dir=node.is_postgres and node.cluster.postgresql.data_dir,
+            segment_bytes=SEGMENT_BYTES,
+        )
         yield from _run(node, "disks", [File(DISKS, script, mode="755")], DISKS, DISK_METRICS)
     else:
         yield from _remove(node, "disks")

@@ -64,7 +64,17 @@ def needed(node: Node) -> list[str]:
             exporters=node.cluster.exporters(node.host),
         ),
         *(node.cluster.postgresql.packages if node.uses_pgbackrest else ()),
+        *_for_bucket(node),
     ]
+
+
+def _for_bucket(node: Node) -> list[str]:
+    """Return rclone, which moves backups to the bucket, or etcdctl, for members that take turns."""
+    if node.host.is_repository:
+        return ["rclone"] if node.cluster.pgbackrest.bucket else []
+    if node.takes_backups and not node.is_etcd:
+        return ["etcd-client" if node.platform.is_debian else "etcd"]
+    return []
 
 
 def missing_here(node: Node) -> list[str]:

@@ -1,7 +1,17 @@
 """pgBackRest: WAL archiving, scheduled backups and their checks, and clones."""
 
 from operations import ssh_trust
-from operations.pgbackrest import clones, former, hosts, place, repositories, restore_test, site
+from operations.pgbackrest import (
+    claim,
+    clones,
+    former,
+    hosts,
+    move,
+    place,
+    repositories,
+    restore_test,
+    site,
+)
 from operations.util import selinux
 from pgha.cluster import Node
 from pgha.secrets import Secrets
@@ -10,6 +20,11 @@ from pgha.secrets import Secrets
 def configure(node: Node, secrets: Secrets) -> None:
     """Configure pgBackRest before PostgreSQL first starts, so that no WAL is left out."""
     site.configure(node=node, secrets=secrets)
+    is_sharing = not node.cluster.has_repository_host
+    if is_sharing:
+        hosts.configure_sharing(node=node, secrets=secrets)
+    elif node.takes_backups and node.cluster.pgbackrest.bucket:
+        move.to_bucket(node=node, secrets=secrets)
     if node.takes_backups:
         hosts.configure_repository_host(node=node, secrets=secrets)
         directories = repositories.local_directories(node.cluster)
@@ -18,10 +33,12 @@ def configure(node: Node, secrets: Secrets) -> None:
         former.retire(node=node)
     if node.is_postgres:
         hosts.configure_database_host(node=node, secrets=secrets)
+    if is_sharing and place.is_here(node):
+        claim.require_free(node=node)
     if node.cluster.pgbackrest.transport == "tls":  # its configuration is in place now
         ssh_trust.revoke(node=node)
     if node.name == clones.reading_host(node.cluster).name:
-        clones.deploy_source(node)
+        clones.deploy_source(node, secrets)
 
 
 def start_backups(node: Node, secrets: Secrets, primary: str = "") -> None:

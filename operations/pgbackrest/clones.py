@@ -9,11 +9,15 @@ from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
 from operations import Commands, operation, ssh_trust
+from operations.pgbackrest import repositories
 from operations.util import files, selinux
 from operations.util.files import Directory, File
 from pgha.cluster import Cluster, Node
 from pgha.hosts import Host
 from pgha.secrets import Secrets
+from pgha.settings.backups import DirectSource, Source
+from pgha.settings.repositories import Posix
+from pgha.settings.stores import Options
 
 # On the repository host: the readers' user, its forced command, and pgBackRest's configuration.
 USER, HOME = "pgha-reader", "/var/lib/pgha-reader"
@@ -21,6 +25,7 @@ READER_CONFIG = "/etc/pgha/pgbackrest-reader.conf"
 READER_SCRIPT = "/usr/local/sbin/pgha-pgbackrest-reader"
 # On the first database host of a clone: access to the other cluster's repository.
 SOURCE_CONFIG = "/etc/pgha/pgbackrest-source.conf"
+SOURCE, SOURCE_KEYS = "clone_source", "/etc/pgha/pgbackrest-source-keys"
 SSH_CONFIG = "/etc/ssh/ssh_config.d/11-pgha-source.conf"
 KNOWN_HOSTS = "/etc/pgha/source_known_hosts"
 # The home directory is removed last: if this is interrupted, the next run repeats it.
@@ -70,7 +75,12 @@ def _reader_files(cluster: Cluster, secrets: Secrets) -> list[File | Directory]:
         "pgbackrest/read-only.conf.j2",
         cluster=cluster,
         reader="hosts of other clusters",
-        passphrase=secrets.backup_cipher,
+        # With the keys of any other repository, a reader could also write to it.
+        repositories={
+            number: repositories.access(each, secrets, each.name)
+            for number, each in repositories.by_number(cluster).items()
+            if isinstance(each, Posix)
+        },
         workers=1,
         data_dir="",
     )
@@ -100,35 +110,48 @@ def reading_host(cluster: Cluster) -> Host:
     return cluster.postgres_members[0]
 
 
-def deploy_source(node: Node) -> None:
+def require_keys(cluster: Cluster, secrets: Secrets) -> None:
+    """Refuse to run without a key that the store in clone_source needs."""
+    if isinstance(source := cluster.clone.source, DirectSource):
+        for key in (*source.store.keys, *source.store.key_files, "passphrase"):
+            secrets.key(SOURCE, key)
+
+
+def deploy_source(node: Node, secrets: Secrets) -> None:
     """Configure access to the repository in clone_source, if it is set."""
-    if node.cluster.clone.source:
+    if isinstance(node.cluster.clone.source, Source):
         ssh_trust.create_key(node=node)
-    configure_source(node=node)
+    configure_source(node=node, secrets=secrets)
 
 
 @operation("Configure the clone source")
-def configure_source(node: Node) -> Commands:
+def configure_source(node: Node, secrets: Secrets) -> Commands:
     """Write the files that give access to the repository in clone_source, or remove them."""
-    source, paths = node.cluster.clone.source, (SOURCE_CONFIG, SSH_CONFIG, KNOWN_HOSTS)
+    source = node.cluster.clone.source
     if source is None:
+        paths = (SOURCE_CONFIG, SSH_CONFIG, KNOWN_HOSTS, SOURCE_KEYS)
         if obsolete := [path for path in paths if path in files.read([], also=paths)["paths"]]:
-            yield StringCommand("rm -f", *map(QuoteString, obsolete))
+            yield StringCommand("rm -rf", *map(QuoteString, obsolete))
         else:
             host.noop("this cluster is not a clone")
         return
-    config = files.render(
-        "pgbackrest/clone-source.conf.j2",
-        source=source,
-        user=USER,
-        workers=node.cluster.pgbackrest.workers(node.cores),
-    )
-    ssh_config = files.render(
-        "pgbackrest/ssh.conf.j2", ports={source.address: source.ssh_port}, known_hosts=KNOWN_HOSTS
-    )
-    desired = [
-        File(KNOWN_HOSTS, f"{source.known_host}\n"),
-        File(SSH_CONFIG, ssh_config, check="ssh -G -F {} localhost >/dev/null"),
-        File(SOURCE_CONFIG, config),
-    ]
+
+    def config(options: Options) -> str:
+        workers = node.cluster.pgbackrest.workers(node.cores)
+        return files.render(
+            "pgbackrest/clone-source.conf.j2", source=source, options=options, workers=workers
+        )
+
+    if isinstance(source, DirectSource):
+        options = repositories.access(source.store, secrets, SOURCE, SOURCE_KEYS)
+        desired = repositories.key_files(source.store, secrets, SOURCE, SOURCE_KEYS)
+        desired.append(repositories.private(SOURCE_CONFIG, config(options)))
+    else:
+        ports = {source.address: source.ssh_port}
+        ssh_config = files.render("pgbackrest/ssh.conf.j2", ports=ports, known_hosts=KNOWN_HOSTS)
+        desired = [
+            File(KNOWN_HOSTS, f"{source.known_host}\n"),
+            File(SSH_CONFIG, ssh_config, check="ssh -G -F {} localhost >/dev/null"),
+            File(SOURCE_CONFIG, config({"host": str(source.address), "host-user": USER})),
+        ]
     yield from files.update(desired, "access to the clone source is configured")

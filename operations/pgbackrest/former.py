@@ -1,13 +1,12 @@
-"""A host that had the repository while it was the only database host."""
+"""A member that took backups until the cluster got a repository host."""
 
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
 from operations import Commands, operation
-from operations.pgbackrest import clones
-from operations.pgbackrest.repositories import KEYS, UNITS
-from operations.pgbackrest.restore_test import RESTORE_TEST_CONFIG
+from operations.pgbackrest import claim, clones, turns
+from operations.pgbackrest.repositories import KEYS, RESTORE_TEST_CONFIG, UNITS
 from operations.util import files
 from operations.util.screen import say
 from pgha.cluster import Node
@@ -18,10 +17,16 @@ BACKUP_UNIT = f"{UNITS}/pgbackrest-backup@.service"
 @operation("Stop backups on the former repository host")
 def retire(node: Node) -> Commands:
     """Remove the timers and the keys of the repositories from this host. Its backups stay."""
-    if BACKUP_UNIT not in files.read([], also=[BACKUP_UNIT])["paths"]:
+    present = files.read([], also=[BACKUP_UNIT, claim.UNIT_FILE])["paths"]
+    if BACKUP_UNIT not in present:
         host.noop("this host takes no backups")
         return
     settings = node.cluster.pgbackrest
+    if claim.UNIT_FILE in present:
+        yield StringCommand(
+            f"systemctl disable --now {claim.UNIT} && systemctl stop 'pgha-turn@*'",
+            f"&& rm -f {turns.SCRIPT} {turns.UNIT_FILE} {claim.UNIT_FILE}",
+        )
     yield clones.REMOVE_READERS
     yield StringCommand(
         f"{AS_OWNER}as_owner sh -c 'rm -f \"$0\"/pgha_check_*.prom'",
@@ -34,4 +39,5 @@ def retire(node: Node) -> Commands:
         f'&& rm -rf "$@" {KEYS} {RESTORE_TEST_CONFIG} pgha-check@.service',
         "pgbackrest-backup*@.service && systemctl daemon-reload",
     )
-    say(f"the backups in {settings.repository_path} are no longer used, and stay until deleted")
+    if not settings.bucket:
+        say(f"the backups in {settings.repository_path} are no longer used, and stay until deleted")

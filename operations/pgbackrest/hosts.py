@@ -1,4 +1,4 @@
-"""pgBackRest on the database hosts, which archive WAL, and on the repository host."""
+"""pgBackRest on the database hosts, which archive WAL, and on the hosts that take backups."""
 
 import math
 from collections.abc import Sequence
@@ -11,9 +11,9 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.files import ComponentState
 from facts.pgbackrest import PgbackrestInfo, Repository
 from operations import Commands, operation, run
-from operations.pgbackrest import repositories, site
-from operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS
-from operations.util import files, units
+from operations.pgbackrest import claim, repositories, site, turns
+from operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS, private
+from operations.util import files, services, units
 from operations.util.errors import refuse_or_skip
 from operations.util.files import Directory, File
 from operations.util.reading import read
@@ -24,6 +24,7 @@ from pgha.agents.early_failover.status import VOTED
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
+from pgha.settings.repositories import MAIN
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 
 CONFIG, SPOOL = "/etc/pgbackrest.conf", "/var/spool/pgbackrest"
@@ -43,6 +44,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
         voted=VOTED,
+        unreachable=claim.script(cluster) and claim.UNREACHABLE,
         other=cluster.other,
         site_config=site.CLIENT_CONFIG,
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
@@ -62,7 +64,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
     desired: list[File | Directory] = [
         _directory(SPOOL),
         _directory("/var/log/pgbackrest"),
-        *([] if node.takes_backups else [_config_file(config)]),  # that one has these options, too
+        *([] if node.takes_backups else [private(CONFIG, config)]),  # see repository_config
         File(ARCHIVE_GET, archive_get, mode="755"),
         File(CREATE_REPLICA, create_replica, mode="755"),
         *_archive_command(node, secrets),
@@ -76,7 +78,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
     yield from commands
 
 
-@operation("Configure the repository host")
+@operation("Configure the repositories")
 def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
     """Configure the repositories, and start the timers that take backups.
 
@@ -85,24 +87,19 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
     """
     cluster = node.cluster
     timers = repositories.backup_timers(cluster)
-    keys = repositories.key_files(cluster, secrets)
+    keys = key_files(cluster, secrets)
     backup_units = repositories.backup_units(cluster)
     backup = _render("pgbackrest/pgha-backup.j2", node, keep_reserve=KEEP_RESERVE)
-    config = _render(
-        "pgbackrest/repository.conf.j2",
-        node,
-        repositories=repositories.options_by_number(cluster, secrets),
-        spool=SPOOL,
-    )
+    config = repository_config(node, secrets)
     desired: list[File | Directory] = [
         *(_directory(path) for path in repositories.local_directories(cluster)),
         _directory("/var/log/pgbackrest"),
-        File(KEEP_RESERVE, files.render("pgbackrest/pgha-keep-reserve.j2"), mode="755"),
+        File(KEEP_RESERVE, _render("pgbackrest/pgha-keep-reserve.j2", node), mode="755"),
         File(BACKUP, backup, mode="755"),
         File(TEST_REPOSITORIES, _test_script(cluster), mode="755"),
         *keys,
         # The test needs the keys. If it fails, no unit of a new repository is left behind.
-        replace(_config_file(config), check=f"{TEST_REPOSITORIES} {{}}"),
+        replace(private(CONFIG, config), check=f"{TEST_REPOSITORIES} {{}}"),
         *backup_units,
         *_server_unit(node),
     ]
@@ -118,6 +115,30 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
     elif not commands:
         host.noop("the repositories are configured and the backup timers are running")
     yield from commands
+
+
+def repository_config(node: Node, secrets: Secrets) -> str:
+    """Return the configuration of a host that takes backups; a member also archives with it."""
+    # pg1 is this host's own PostgreSQL. A backup copies from the first replica.
+    members = sorted(node.cluster.postgres_members, key=lambda member: member != node.host)
+    options = repositories.options_by_number(node.cluster, secrets)
+    return _render(
+        "pgbackrest/repository.conf.j2", node, host=node.host, members=members,
+        repositories=options, spool=SPOOL,
+    )  # fmt: skip
+
+
+def key_files(cluster: Cluster, secrets: Secrets) -> list[File]:
+    every = cluster.pgbackrest.all_repositories
+    return [file for each in every for file in repositories.key_files(each, secrets, each.name)]
+
+
+@operation("Share the backups among the members")
+def configure_sharing(node: Node, secrets: Secrets) -> Commands:
+    """Install what replaces a repository host: turns at the jobs, and a claim on the stanza."""
+    config = f"{PUSH_CONFIG}-{MAIN}.conf" if node.cluster.pgbackrest.repositories else CONFIG
+    desired = [*turns.desired_files(node, secrets), *claim.desired_files(node.cluster, config)]
+    yield from services.apply(claim.UNIT, desired, [claim.UNIT_FILE], reload="true")
 
 
 def _test_script(cluster: Cluster) -> str:
@@ -137,6 +158,9 @@ def create_stanza(node: Node) -> Commands:
     if info is None:
         refuse_or_skip("could not read the backups", hint)
         return
+    if run.options().bootstrap and cluster.pgbackrest.bucket:
+        host.noop("the empty cluster leaves the bucket unchanged until the restore")
+        return
     if info["errors"]:
         _skip_unreadable(cluster, info, hint)
         return
@@ -154,6 +178,7 @@ def create_stanza(node: Node) -> Commands:
         host.noop("every repository has a full backup")
         return
     if not info["stanza"] or is_upgraded:
+        claim.refuse_other(cluster)
         # Retry: the primary's archive-push fails until this is done, but may briefly hold the lock.
         command = "stanza-upgrade" if is_upgraded else "stanza-create"
         yield retry(pgbackrest_command(cluster, command), tries=60)
@@ -192,7 +217,7 @@ def _skip_unreadable(cluster: Cluster, info: Repository, hint: str) -> None:
 
 
 def pgbackrest_command(cluster: Cluster, arguments: str) -> StringCommand:
-    """Return a command that runs pgBackRest on the repository host."""
+    """Return a command that runs pgBackRest on a host that takes backups."""
     return StringCommand(
         f"cd / && runuser -u postgres -- {site.program(cluster)} --log-level-console=warn --stanza",
         QuoteString(cluster.stanza),
@@ -217,7 +242,7 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
         spool, lock = f"{SPOOL}/{repository.name}", f"{SOCKET_DIR}/pgbackrest-{repository.name}"
         config = _database_config(node, secrets, [number], spool, lock)
         path = f"{PUSH_CONFIG}-{repository.name}.conf"
-        mode = "600" if node.takes_backups else "640"  # see _config_file
+        mode = "600" if node.takes_backups else "640"  # see `private`
         desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
     configs = [item.path for item in desired if isinstance(item, File)]
     script = files.render(
@@ -225,6 +250,7 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
         stanza=node.cluster.stanza,
         site_slot=sites.SLOT if node.cluster.other else "",
         configs=configs or [CONFIG],
+        claim=claim.script(node.cluster),
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         socket_dir=SOCKET_DIR,
     )
@@ -281,14 +307,10 @@ def _render(template: str, node: Node, **values: Any) -> str:
         ca_file=CA_FILE,
         socket_dir=SOCKET_DIR,
         pgbackrest=site.program(node.cluster),
+        claim=claim.script(node.cluster),
         **values,
     )
 
 
 def _directory(path: str) -> Directory:
     return Directory(path, "postgres", "postgres", "750")
-
-
-def _config_file(content: str) -> File:
-    # Not readable by the group: hosts of other clusters log in as its member pgha-reader.
-    return File(CONFIG, content, "postgres", "postgres", "600")

@@ -1,4 +1,4 @@
-"""The repositories on the repository host: options, keys, and the units that take backups."""
+"""The repositories: options, keys, and the units that take backups."""
 
 from collections.abc import Sequence
 
@@ -7,16 +7,19 @@ from pyinfra.api import StringCommand
 
 from facts.files import ComponentState
 from operations import run
+from operations.pgbackrest import turns
 from operations.util import files
 from operations.util.files import File
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.settings.repositories import MAIN, Posix, Repository
+from pgha.settings.stores import Store
 from pgha.tasks import option
 
 UNITS = "/etc/systemd/system"
 KEYS = "/etc/pgha/pgbackrest-keys"
+RESTORE_TEST_CONFIG = "/etc/pgha/pgbackrest-restore-test.conf"
 BACKUP, KEEP_RESERVE = "/usr/local/bin/pgha-backup", "/usr/local/bin/pgha-keep-reserve"
 
 
@@ -69,15 +72,9 @@ def require_keys(cluster: Cluster, secrets: Secrets) -> None:
 
 def options_by_number(cluster: Cluster, secrets: Secrets) -> dict[int, dict[str, str | int]]:
     """Return pgBackRest's options for each repository, without the prefix `repo<number>-`."""
-    options = {}
-    for number, repository in by_number(cluster).items():
-        name = repository.name
-        options[number] = {
-            **repository.options(),
-            **{option: secrets.key(name, key) for key, option in repository.keys.items()},
-            **{option: _key_path(repository, key) for key, option in repository.key_files.items()},
-            "cipher-type": "aes-256-cbc",
-            "cipher-pass": secrets.passphrase(name),
+    return {
+        number: {
+            **access(repository, secrets, repository.name),
             # Any moment of the last `retention_days` can be restored. WAL expires with its backups.
             "retention-full-type": "time",
             "retention-full": repository.retention_days,
@@ -85,22 +82,36 @@ def options_by_number(cluster: Cluster, secrets: Secrets) -> dict[int, dict[str,
             "bundle": "y",
             "block": "y",
         }
-    return options
+        for number, repository in by_number(cluster).items()
+    }
 
 
-def key_files(cluster: Cluster, secrets: Secrets) -> list[File]:
-    keys = []
-    for repository in by_number(cluster).values():
-        for key in repository.key_files:
-            # pyinfra ends a file with a newline: without one here, every run would write it again.
-            content = f"{secrets.key(repository.name, key).rstrip()}\n"
-            path = _key_path(repository, key)
-            keys.append(File(path, content, "postgres", "postgres", "600"))
-    return keys
+def access(store: Store, secrets: Secrets, name: str, folder: str = KEYS) -> dict[str, str | int]:
+    """Return the options that pgBackRest needs to read a repository.
+
+    + name: of its keys in the secrets
+    + folder: has its `key_files`
+    """
+    return {
+        **store.options(),
+        **{option: secrets.key(name, key).strip() for key, option in store.keys.items()},
+        **{option: f"{folder}/{name}.{key}" for key, option in store.key_files.items()},
+        "cipher-type": "aes-256-cbc",
+        "cipher-pass": secrets.passphrase(name),
+    }
 
 
-def _key_path(repository: Repository, key: str) -> str:
-    return f"{KEYS}/{repository.name}.{key}"
+def key_files(store: Store, secrets: Secrets, name: str, folder: str = KEYS) -> list[File]:
+    # pyinfra ends a file with a newline: without one here, every run would write it again.
+    return [
+        private(f"{folder}/{name}.{key}", f"{secrets.key(name, key).rstrip()}\n")
+        for key in store.key_files
+    ]
+
+
+def private(path: str, content: str) -> File:
+    # Not readable by the group: hosts of other clusters log in as its member pgha-reader.
+    return File(path, content, "postgres", "postgres", "600")
 
 
 def service_name(repository: Repository) -> str:
@@ -151,6 +162,7 @@ def backup_units(cluster: Cluster) -> list[File]:
                 repository=repository,
                 kind=kind,
                 schedule=schedule,
+                turn=turns.unit(cluster, _timer(repository, kind)),
             )
             path = f"{UNITS}/{_timer(repository, kind)}"
             units.append(File(path, timer, check=files.CALENDAR_CHECK))

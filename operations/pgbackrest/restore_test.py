@@ -6,10 +6,11 @@ from pyinfra import host
 
 from facts.as_owner import AS_OWNER
 from operations import Commands, operation, run
-from operations.pgbackrest import repositories, site
+from operations.pgbackrest import repositories, site, turns
+from operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
 from operations.util import files
 from operations.util.files import Directory, File
-from pgha.cluster import Cluster, Node
+from pgha.cluster import SOCKET_DIR, Cluster, Node
 from pgha.postgres import patroni_config
 from pgha.secrets import Secrets
 from pgha.settings.repositories import MAIN, Repository
@@ -17,7 +18,6 @@ from pgha.systems.extensions import PRELOAD
 from pgha.systems.sizing import kilobytes
 
 CHECK, RESTORE_TEST = "/usr/local/bin/pgha-check", "/usr/local/bin/pgha-restore-test"
-RESTORE_TEST_CONFIG = "/etc/pgha/pgbackrest-restore-test.conf"
 
 
 def schedules(cluster: Cluster) -> dict[str, str]:
@@ -35,6 +35,11 @@ def schedules(cluster: Cluster) -> dict[str, str]:
 def verify_job(repository: Repository) -> str:
     """Return the name of the check that reads all files of a repository."""
     return "verify" if repository.name == MAIN else f"verify-{repository.name}"
+
+
+def restore_job(name: str) -> str:
+    """Return the name of the check that restores the newest backup of a repository."""
+    return "restore-test" if name == MAIN else f"restore-test-{name}"
 
 
 def timers(cluster: Cluster) -> list[str]:
@@ -75,24 +80,17 @@ def first_checks(cluster: Cluster) -> str:
     Their results are needed before the first week is over. It does not wait for them, since a large
     backup takes long.
     """
+    service = "pgha-check@$job"
     return (
         f"for timer in {' '.join(timers(cluster))}; do job=${{timer#*@}}; job=${{job%.timer}};"
         f" as_owner test -e {cluster.pgbackrest.metrics_path}/pgha_check_$job.prom"
-        " || systemctl start --no-block pgha-check@$job; done"
+        f" || systemctl start --no-block {turns.unit(cluster, service) or service}; done"
     )
 
 
 def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
     cluster = node.cluster
     settings = cluster.pgbackrest
-    config = files.render(
-        "pgbackrest/read-only.conf.j2",
-        cluster=cluster,
-        reader="restore tests",
-        passphrase=secrets.backup_cipher,
-        workers=settings.workers(node.cores),
-        data_dir=f"{settings.restore_test_path}/data",
-    )
     parameters = patroni_config.parameters(cluster)
     wal_mib = kilobytes(parameters.get("max_wal_size", "1GB"), 1024) // 1024
     restore_test = files.render(
@@ -116,6 +114,7 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
             verify_job(repository): number
             for number, repository in repositories.by_number(cluster).items()
         },
+        restore_jobs=[restore_job(each.name) for each in settings.all_repositories],
         scheduled=timers(cluster),
     )
     service = files.render("restore/pgha-check.service.j2", cluster=cluster, script=CHECK)
@@ -123,7 +122,7 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
         Directory(settings.restore_test_path, "postgres", "postgres", "700"),
         # Readable by all, since node_exporter runs as another user.
         Directory(settings.metrics_path, "postgres", "postgres"),
-        File(RESTORE_TEST_CONFIG, config, "postgres", "postgres", "600"),
+        _config(node, secrets),
         File(RESTORE_TEST, restore_test, mode="755"),
         File(CHECK, check, mode="755"),
         File(f"{repositories.UNITS}/pgha-check@.service", service),
@@ -131,9 +130,27 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
     ]
 
 
+def _config(node: Node, secrets: Secrets) -> File:
+    settings, numbered = node.cluster.pgbackrest, repositories.by_number(node.cluster).items()
+    content = files.render(
+        "pgbackrest/read-only.conf.j2",
+        cluster=node.cluster,
+        reader="restore tests",
+        repositories={n: repositories.access(each, secrets, each.name) for n, each in numbered},
+        workers=settings.workers(node.cores),
+        data_dir=f"{settings.restore_test_path}/data",
+        socket_dir=SOCKET_DIR,
+    )
+    return repositories.private(RESTORE_TEST_CONFIG, content)
+
+
 def _timer(cluster: Cluster, job: str, schedule: str) -> File:
     content = files.render(
-        "restore/pgha-check.timer.j2", cluster=cluster, job=job, schedule=schedule
+        "restore/pgha-check.timer.j2",
+        cluster=cluster,
+        job=job,
+        schedule=schedule,
+        turn=turns.unit(cluster, _timer_name(job)),
     )
     path = f"{repositories.UNITS}/{_timer_name(job)}"
     return File(path, content, check=files.CALENDAR_CHECK)

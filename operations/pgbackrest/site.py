@@ -7,12 +7,15 @@ takes backups of them, for which it also needs the primary of the other site.
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from operations import Commands, operation
+from operations import Commands, operation, run
+from operations.pgbackrest import repositories
 from operations.pgbackrest.repositories import KEYS, UNITS
-from operations.util import files, services
+from operations.util import files, other_site, services
 from operations.util.files import File
 from pgha.cluster import SOCKET_DIR, Cluster, Node
+from pgha.errors import ClusterError
 from pgha.secrets import Secrets
+from pgha.settings.repositories import MAIN
 from pgha.tls import CA_FILE, DIRECTORY, SITES_FILE, ServiceIdentity
 
 UNIT = "pgha-site-backups.service"
@@ -54,14 +57,32 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
 
     server = render("site-server.conf", passphrase=secrets.backup_cipher)
     desired = [File(SERVER_CONFIG, server, "postgres", "postgres", "600")]
-    if node.is_postgres:
-        workers = cluster.pgbackrest.workers(node.cores)
-        desired.append(File(CLIENT_CONFIG, render("site-repository.conf", workers=workers)))
+    workers = cluster.pgbackrest.workers(node.cores)
+    if node.is_postgres and cluster.other and (bucket := cluster.other.pgbackrest.bucket):
+        theirs = other_site.folder(cluster, run.inventory_directory()).secrets
+        if MAIN not in theirs.repositories and (bucket.keys or bucket.key_files):
+            raise ClusterError(
+                f"the secrets of {cluster.other.general.name} lack the keys of {bucket.url}",
+                'See "Create a cluster with a bucket" in docs/bucket.md.',
+            )
+        options = repositories.access(bucket, theirs, MAIN, INCLUDED)
+        config = render("site-repository.conf", workers=workers, bucket=options)
+        desired += repositories.key_files(bucket, theirs, MAIN, INCLUDED)
+        desired.append(repositories.private(CLIENT_CONFIG, config))
+    elif node.is_postgres:
+        desired.append(
+            File(CLIENT_CONFIG, render("site-repository.conf", workers=workers, bucket={}))
+        )
     if node.takes_backups:
         script = render("pgha-site-pgbackrest", included=INCLUDED, ca_file=CA_FILE)
         desired += [
             File(f"{INCLUDED}/members.conf", render("site-members.conf", socket_dir=SOCKET_DIR)),
             File(PROGRAM, script, mode="755"),
         ]
-    unit = render("site-server.service", keys=KEYS, home=node.platform.postgres_home)
+    unit = render(
+        "site-server.service",
+        keys=KEYS,
+        restore_test_config=repositories.RESTORE_TEST_CONFIG,
+        home=node.platform.postgres_home,
+    )
     return [*desired, File(UNIT_FILE, unit)]

@@ -10,10 +10,11 @@ from facts.tls import TrustedCertificates
 from facts.together import Request
 from operations import packages, record, run
 from operations.etcd import auth
-from operations.pgbackrest import repositories
+from operations.pgbackrest import clones, repositories
 from operations.postgresql import databases
 from operations.preflight import (
     announcement,
+    bucket,
     changes,
     data,
     environment,
@@ -86,6 +87,10 @@ def check() -> tuple[Node, list[Secrets]]:
     require_same_time(node.name, node.clock_ahead)
     ca_rotation.check(steps[0].ca, utc_now())
     repositories.require_keys(node.cluster, steps[0])
+    clones.require_keys(node.cluster, steps[0])
+    if node.takes_backups and run.includes_phase("pgbackrest") and run.task() is not RENEWAL:
+        known = applied if applied.settings else changes.record_of_another_host(node)
+        bucket.refuse(node, steps[0], known)
     announcement.prepare(node)
     announcement.announce(node)
     return node, steps

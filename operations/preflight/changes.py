@@ -1,15 +1,13 @@
 """Compare what the hosts have applied with what this run would apply."""
 
-from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
 
 from facts.host import HostHardware
 from facts.record import HostRecord
 from facts.together import Request
 from operations import run
 from operations.pgbackrest.hosts import SERVER_UNIT
-from operations.preflight import membership
+from operations.preflight import bucket, membership
 from operations.ssh_trust import SSH_CONFIG
 from operations.util import files
 from operations.util.reading import read, read_if_up
@@ -90,15 +88,17 @@ def refuse_partial_repositories(node: Node, own: Record) -> None:
 
     The repository host and the database hosts must know the same ones, or archiving fails.
     """
-    wanted = _repositories(record.settings(node.cluster))
-    if not node.uses_pgbackrest or _repositories(own.settings) in (None, wanted):
+    wanted = _repositories(Record(settings=record.settings(node.cluster)))
+    if not node.uses_pgbackrest or _repositories(own) in (None, wanted):
         return
     active = run.active_hosts()
     for member in (*node.cluster.postgres_members, *node.cluster.backup_hosts):
         other = _read(node, member.name) if member.name not in active else None
-        if other and _repositories(other.settings) not in (None, wanted):
+        if other and _repositories(other) not in (None, wanted):
+            is_same_bucket = bucket.url_in(other) in (wanted or ())
+            setting = "pgbackrest_repositories" if is_same_bucket else "pgbackrest_bucket"
             raise ClusterError(
-                f"pgbackrest_repositories has changed, but this run leaves out {member.name},"
+                f"{setting} has changed, but this run leaves out {member.name},"
                 " where archiving would fail",
                 "Deploy to all hosts.",
             )
@@ -125,10 +125,10 @@ def refuse_partial_transport(node: Node) -> None:
         )
 
 
-def _repositories(settings: Mapping[str, Any]) -> list[str] | None:
-    """Return the names in pgbackrest_repositories, or None if nothing was recorded."""
-    repositories = settings.get("pgbackrest_repositories")
-    return None if repositories is None else [repository["name"] for repository in repositories]
+def _repositories(applied: Record) -> list[str] | None:
+    """Return the bucket and the names of the other repositories; None if nothing was recorded."""
+    others = applied.settings.get("pgbackrest_repositories")
+    return None if others is None else [bucket.url_in(applied), *(each["name"] for each in others)]
 
 
 def record_of_another_host(node: Node) -> Record:

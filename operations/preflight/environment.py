@@ -121,9 +121,11 @@ def _directories(node: Node) -> dict[str, str]:
     if node.is_postgres:
         directories["postgresql_data_dir"] = cluster.postgresql.data_dir
     if node.takes_backups:
-        main, *others = repositories.local_directories(cluster)
-        directories["pgbackrest_repository_path"] = main
-        directories |= {f"the repository {path}": path for path in others}
+        for path in repositories.local_directories(cluster):
+            is_main = path == cluster.pgbackrest.repository_path
+            directories["pgbackrest_repository_path" if is_main else f"the repository {path}"] = (
+                path
+            )
         directories["pgbackrest_restore_test_path"] = cluster.pgbackrest.restore_test_path
         directories["pgbackrest_metrics_path"] = cluster.pgbackrest.metrics_path
     return directories

@@ -1,4 +1,4 @@
-"""Search the WAL archive for accidents, and print them. The repository host does the work."""
+"""Search the WAL archive for accidents, and print them. A host that takes backups does the work."""
 
 import base64
 import io
@@ -18,10 +18,13 @@ from facts.catalog import CatalogRows, ControlFile, KeyedTables
 from facts.each_database import EachDatabase
 from facts.patroni import PatroniStatus
 from operations import preflight, run, sessions
-from operations.pgbackrest import place
-from operations.pgbackrest.restore_test import RESTORE_TEST_CONFIG
+from operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
 from operations.procedures.psql import Tools
-from operations.procedures.restore.source import archive_now, own_repository, read_repository
+from operations.procedures.restore.source import (
+    BackupSource,
+    archive_now,
+    read_repository,
+)
 from operations.util import files
 from operations.util.reading import read
 from operations.util.screen import step, tell
@@ -33,7 +36,6 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, pitr
 from pgha.procedures.restore.targets import Target
-from pgha.settings.repositories import MAIN
 from pgha.text import count, size
 
 # The first line of stdin is the agent as a zip file. The rest is its request.
@@ -54,6 +56,7 @@ class Question:
     """Which accidents to list. Times are in seconds since the epoch.
 
     + program: how this user calls pgha for this cluster
+    + options: those that select the repository, for the command that undoes an accident
     """
 
     since: float
@@ -61,20 +64,24 @@ class Question:
     tables: Sequence[str]
     database: str | None
     program: str
+    options: str = ""
 
 
-def show(cluster: Cluster, question: Question, is_json: bool) -> None:
-    node = sessions.member(place.name(cluster))
+def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bool) -> None:
+    node = sessions.member(source.host)
     # The catalog comes first: each change that it contains has to be in the WAL, too.
-    catalog, notes = _from_replica(CatalogRows), archive_now(node)
+    catalog, notes = _from_replica(CatalogRows), archive_now(node, source)
     if not catalog:
         notes.append("no member answers, so some tables have only the number of their file")
-    backups, archive = read_repository(own_repository(cluster, MAIN), Target("latest"))
+    backups, archive = read_repository(source, Target("latest"))
     if not archive.segments:
         raise ClusterError("the repository has no WAL", "Run `pgha check` to see why.")
     history = pitr.timeline_history(archive, archive.newest_timeline)
     request = Request(
-        pgbackrest=["pgbackrest", f"--config={RESTORE_TEST_CONFIG}", f"--stanza={cluster.stanza}"],
+        pgbackrest=[
+            "env", *source.variables, "nice", "pgbackrest", f"--config={RESTORE_TEST_CONFIG}",
+            f"--stanza={cluster.stanza}", f"--repo={source.number}",
+        ],
         archive=f"archive/{cluster.stanza}/{backups['version']}-{backups['database']}",
         pg_waldump=f"{node.platform.postgresql_bin}/pg_waldump",
         pg_control=_control_file(cluster, backups["system"]),
@@ -160,4 +167,4 @@ def _print(listed: list[Accident], history: Sequence[pitr.HistoryEntry], asked: 
     newest = [each for each in listed if each["stop"] == listed[0]["stop"]]
     click.echo("\n".join(["", f"{count(len(listed), 'accident')} {period}", *lines]))
     undo = accidents.undo(newest, history, lambda: _from_replica(KeyedTables))
-    click.echo(f"\nTo undo the newest one:\n  {asked.program} {undo}")
+    click.echo(f"\nTo undo the newest one:\n  {asked.program} {undo} {asked.options}".rstrip())

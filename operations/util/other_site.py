@@ -80,7 +80,8 @@ def _read(directory: Path) -> Folder:
     inventory = make_inventory_from_files(str(file), cwd=str(directory))
     cluster, data = inventories.cluster_of(inventory), next(iter(inventory)).data.dict()
     source = store.source({}, data, directory)
-    if source.command or source.path.exists():
+    if source.command or not store.is_new(source.path):
         return Folder(cluster, source, store.read(source), is_new=False)
     ca = new_ca(cluster.general.name, cluster.tls.ca_days, utc_now())
-    return Folder(cluster, source, secrets.generate(ca, ()), is_new=True)
+    new = secrets.generate(ca, (), store.first_keys(source.path))
+    return Folder(cluster, source, new, is_new=True)

@@ -84,7 +84,8 @@ def _check_groups(members: tuple[Host, ...]) -> None:
         raise ClusterError(
             f"the group pgbackrest has {len(repositories)} hosts", "Use one repository host."
         )
-    if repositories[0].is_postgres and sum(member.is_postgres for member in members) > 1:
+    is_shared = any(member.is_postgres for member in repositories)
+    if is_shared and sum(member.is_postgres for member in members) > 1:
         raise ClusterError(
             f"{repositories[0].name} is in the groups postgres and pgbackrest",
             "Use a separate repository host. Otherwise backups could be lost with the database."

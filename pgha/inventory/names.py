@@ -24,6 +24,11 @@ class InventoryHost:
     data: Mapping[str, Any]
 
 
+def configured_by(group: str, hosts: Sequence[InventoryHost]) -> Sequence[InventoryHost]:
+    """Return the hosts whose data has the settings of a group: all hosts if it is empty."""
+    return [host for host in hosts if group in host.groups] or hosts
+
+
 def check_settings(names: set[str]) -> None:
     """Refuse (ClusterError) names that look like misspelled settings; users may add other data."""
     prefixes = tuple(model.prefix for model in COMPONENTS.values())
@@ -43,9 +48,9 @@ def check_settings(names: set[str]) -> None:
 def refuse_misplaced(hosts: Sequence[InventoryHost], defaults: Mapping[str, Any]) -> None:
     """Refuse (ClusterError) a setting that has been changed only where it has no effect."""
     for model, host in product(COMPONENTS.values(), hosts):
-        if model.group in ("", *host.groups):
+        if host in (readers := configured_by(model.group, hosts)):
             continue
-        used = next(other.data for other in hosts if model.group in other.groups)
+        used = readers[0].data
         for name in (model.prefix + field for field in model.model_fields):
             if host.data.get(name) not in (used.get(name), defaults.get(name)):
                 raise ClusterError(

@@ -5,12 +5,13 @@ from dataclasses import replace
 from typing import Any
 
 from pgha.errors import ClusterError
+from pgha.hosts import REQUIRED_GROUPS
 from pgha.inventory.names import InventoryHost
 from pgha.safety import EtcdMember, PatroniMember, leader
 from pgha.tasks import command
 
 # The groups that a host can leave.
-GROUPS = ("postgres", "etcd", "haproxy")
+GROUPS = ("postgres", "etcd", "haproxy", "pgbackrest")
 
 
 def names_in(option: Any) -> list[str]:
@@ -31,7 +32,7 @@ def remaining(hosts: Iterable[InventoryHost]) -> list[InventoryHost]:
     for host in before:
         if host.name not in names:
             after.append(host)
-        elif group and (host.groups - {group}) & {*GROUPS, "pgbackrest", "monitoring"}:
+        elif group and (host.groups - {group}) & {*GROUPS, "monitoring"}:
             after.append(replace(host, groups=host.groups - {group}))
     if names:
         _require_groups(" and ".join(names), before, after)
@@ -46,13 +47,15 @@ def _members(hosts: Sequence[InventoryHost], group: str) -> list[str]:
 def _require_groups(
     leaving: str, before: Sequence[InventoryHost], after: Sequence[InventoryHost]
 ) -> None:
-    for name in {*_members(before, "pgbackrest")} - {*_members(after, "pgbackrest")}:
+    repositories = {*_members(before, "pgbackrest")} - {*_members(after, "pgbackrest")}
+    for name in () if before[0].data.get("pgbackrest_bucket") else repositories:
         raise ClusterError(
             f"cannot remove {name}: it is the repository host",
-            'See "Replace a host, keeping its name and address" in docs/maintenance.md. To remove'
-            f" the whole cluster, run {command('destroy')}.",
+            'See "Replace a host, keeping its name and address" in docs/maintenance.md, or'
+            ' "Move from a repository host" in docs/bucket.md.'
+            f" To remove the whole cluster, run {command('destroy')}.",
         )
-    for group in GROUPS:
+    for group in (each for each in GROUPS if each in REQUIRED_GROUPS):
         if _members(before, group) and not _members(after, group):
             raise ClusterError(
                 f"cannot remove {leaving}: no host would be left in the group {group}",

@@ -15,12 +15,12 @@ from pgha.hosts import Host
 from pgha.inventory import build_hosts, check_groups_of, is_host_address, names, removal
 from pgha.inventory.names import InventoryHost
 from pgha.settings import COMPONENTS, access, database_rules, profiles
-from pgha.settings.backups import Pgbackrest
+from pgha.settings.backups import Clone, Pgbackrest
 from pgha.settings.components import Postgresql
 from pgha.settings.databases import item_error
 from pgha.settings.options import Options
 from pgha.settings.parameters import refuse_unsafe
-from pgha.settings.repositories import repository_error
+from pgha.settings.repositories import Posix, repository_error
 from pgha.settings.types import Component
 from pgha.systems import sizing
 from pgha.tls import COMMON_NAME_LIMIT
@@ -49,6 +49,7 @@ def build_cluster(
     for member in members:
         _check_ports(cluster, member)
     _check_data_directories(cluster)
+    _check_repositories(cluster)
     _check_common_names(cluster)
     _check_virtual_ip(cluster)
     _check_strict_durability(cluster)
@@ -76,7 +77,7 @@ def read_options(data: Mapping[str, Any]) -> Options:
 
 def _component(model: type[C], hosts: list[InventoryHost]) -> C:
     """Return a component's settings, which must be the same on all hosts of its group."""
-    first, *others = (host for host in hosts if not model.group or model.group in host.groups)
+    first, *others = names.configured_by(model.group, hosts)
     fields = {field: model.prefix + field for field in model.model_fields}
     for name in fields.values():
         for other in others:
@@ -102,8 +103,13 @@ def _cluster_error(model: type[Component], error: ValidationError) -> ClusterErr
     if isinstance(rule, ClusterError):  # raised by a validator in pgha.settings
         return rule
     field, *path = first["loc"]
-    if (model, field) == (Pgbackrest, "repositories") and path:
+    is_bucket = field == "bucket" and (path or isinstance(first["input"], dict | str))
+    if model is Pgbackrest and (is_bucket or (field == "repositories" and path)):
         return repository_error(first)
+    if (model, field) == (Clone, "source"):
+        path = path[1:]  # without the kind of the source
+        if path[:1] == ["store"]:
+            return repository_error(first)
     if model is Postgresql and field in ("roles", "databases") and path:
         return item_error(first)
     if (model, field) == (Postgresql, "access_rules") and len(path) > 1:
@@ -189,6 +195,26 @@ def _check_data_directories(cluster: Cluster) -> None:
         raise ClusterError(
             f"etcd_data_dir ({etcd[:-1]}) and postgresql_data_dir ({data[:-1]}) overlap",
             "Use separate directories, because they belong to different users.",
+        )
+
+
+def _check_repositories(cluster: Cluster) -> None:
+    settings = cluster.pgbackrest
+    directories = [each.name for each in settings.all_repositories if isinstance(each, Posix)]
+    if not (cluster.has_repository_host or settings.bucket):
+        raise ClusterError(
+            "the group pgbackrest is missing or empty, and pgbackrest_bucket is not set",
+            "Add its hosts to the inventory, or see docs/bucket.md.",
+        )
+    if directories and not cluster.has_repository_host:
+        raise ClusterError(
+            f"repository {directories[0]} is a directory, but there is no repository host",
+            "Use another type, such as sftp, or keep a host in the group pgbackrest.",
+        )
+    if cluster.clone.readers and not directories:
+        raise ClusterError(
+            "clone_readers has no effect, because no repository is a directory",
+            'Remove it. See "Clone from another repository" in docs/clone.md.',
         )
 
 

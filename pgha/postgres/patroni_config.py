@@ -95,8 +95,7 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         "ssl_ca_file": cluster.server_ca_file,
         "ssl_cert_file": identity.certificate,
         "ssl_key_file": identity.key,
-        # A site that follows has no primary, and archives WAL for its own backups.
-        "archive_mode": "always" if cluster.other else "on",
+        "archive_mode": "always" if cluster.archives_on_replicas else "on",
         # Without archive-push-queue-max, WAL stays here while the repository is unreachable.
         "archive_command": f'{ARCHIVE_PUSH} "%p"',
         # A slot retains no more WAL than this. A replica that needs more reads it from the archive.

@@ -79,8 +79,8 @@ class Secrets:
         except KeyError:
             raise ClusterError(
                 f"the secret {name} of repository {repository} is missing",
-                f"Add `repositories: {{{repository}: {{{name}: …}}}}` to the secrets. If there is"
-                " no secrets file yet, deploy once without this repository to create it.",
+                f"Add `repositories: {{{repository}: {{{name}: …}}}}` to the secrets. Before the"
+                " first deploy, create secrets.yml with only that, and with mode 600.",
             ) from None
 
     @property
@@ -190,9 +190,10 @@ def _random() -> str:
     return "".join(random_source.choice(ALPHABET) for _ in range(LENGTH))
 
 
-def generate(ca: CertificateAuthority, roles: Iterable[str]) -> Secrets:
+def generate(ca: CertificateAuthority, roles: Iterable[str], keys: object = None) -> Secrets:
+    """Return new secrets, with the keys of repositories that the user has given."""
     passwords: dict[str, Any] = {name: _random() for name in NAMES if name not in PEM}
-    passwords[ROLES] = {name: _random() for name in roles}
+    passwords |= {ROLES: {name: _random() for name in roles}, REPOSITORIES: keys}
     return validate(passwords | {"ca_key": ca.key, "ca_certificate": ca.certificate})
 
 
@@ -222,7 +223,7 @@ def validate(values: Mapping[str, Any]) -> Secrets:
     if unknown := sorted(map(str, values.keys() - {*NAMES, *OTHERS})):
         raise ClusterError(f"unknown secret {unknown[0]}", "Remove it from the secrets file.")
     repositories, generation = values.get(REPOSITORIES) or {}, values.get(GENERATION, 1)
-    _check_repositories(repositories)
+    check_repositories(repositories)
     if type(generation) is not int or generation < 1:  # isinstance would accept True
         raise ClusterError(
             "the generation of the secrets is not a number",
@@ -250,7 +251,7 @@ def _check_password(what: str, value: Any) -> None:
         )
 
 
-def _check_repositories(repositories: Any) -> None:
+def check_repositories(repositories: Any) -> None:
     for keys in repositories.values() if isinstance(repositories, dict) else [None]:
         values = keys.values() if isinstance(keys, dict) else [None]
         if not all(isinstance(value, str) and value.strip() for value in values):

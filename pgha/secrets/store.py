@@ -15,7 +15,7 @@ from typing import Any
 import yaml
 
 from pgha.errors import ClusterError
-from pgha.secrets import NAMES, SHORTEST, Secrets, parse
+from pgha.secrets import NAMES, REPOSITORIES, SHORTEST, Secrets, check_repositories, document, parse
 
 # Seconds that a secrets command may take. The user may have to touch a security key.
 COMMAND_TIMEOUT = 120
@@ -76,6 +76,27 @@ def read(source: Source) -> Secrets:
 
 def read_file(path: Path) -> Secrets:
     """Return the secrets in a file; raises ClusterError when they cannot be used."""
+    return parse(_content(path), str(path))
+
+
+def is_new(path: Path) -> bool:
+    """Return whether a deploy has yet to create the secrets in a file."""
+    return not path.exists() or bool(first_keys(path))
+
+
+def first_keys(path: Path) -> dict[str, dict[str, str]]:
+    """Return the keys of repositories if a file has nothing else, as before the first deploy."""
+    values = document.load(_content(path), str(path)) if path.exists() else {}
+    if [*values] != [REPOSITORIES]:
+        return {}
+    try:
+        check_repositories(values[REPOSITORIES])
+    except ClusterError as error:
+        raise ClusterError(f"{path}: {error.problem}", error.hint) from None
+    return dict(values[REPOSITORIES])
+
+
+def _content(path: Path) -> bytes:
     try:
         mode, content = path.stat().st_mode, path.read_bytes()
     except OSError as error:
@@ -85,7 +106,7 @@ def read_file(path: Path) -> Secrets:
         ) from None
     if mode & 0o077:
         raise ClusterError(f"other users can read {path}", f"Run `chmod 600 {path}`.")
-    return parse(content, str(path))
+    return content
 
 
 def text(secrets: Secrets, name: str | None = None) -> str:
@@ -107,6 +128,9 @@ def create(secrets: Secrets, path: Path) -> None:
     """Write a new secrets file with mode 0600; raises ClusterError if there is one already."""
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
+        if first_keys(path):
+            _write_temporary(secrets, path.resolve()).replace(path.resolve())
+            return
         temporary = _write_temporary(secrets, path)
         try:
             os.link(temporary, path)  # unlike a rename, this never replaces a file

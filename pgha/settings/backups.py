@@ -2,13 +2,14 @@
 
 from ipaddress import IPv4Address
 from itertools import permutations
-from typing import Annotated, Literal, Self
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import BaseModel, Field, field_validator, model_validator
+from pydantic import BaseModel, Discriminator, Field, Tag, field_validator, model_validator
 
 from pgha.errors import ClusterError
-from pgha.settings.repositories import MAIN, AnyRepository, Posix, Repository
+from pgha.settings.repositories import MAIN, TYPES, AnyRepository, Posix, Repository
 from pgha.settings.schedules import Calendar, OptionalCalendar
+from pgha.settings.stores import AnyBucket, AnyStore
 from pgha.settings.types import AbsolutePath, Component, Effect, Port
 
 
@@ -18,6 +19,9 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
     transport: Annotated[Literal["ssh", "tls"], Effect.RELOAD] = Field(description="ssh or tls")
     tls_port: Annotated[Port, Effect.RELOAD]
     repository_path: Annotated[AbsolutePath, Effect.CONFIRMED]
+    bucket: Annotated[AnyBucket | None, Effect.RELOAD] = Field(
+        description='a bucket as in "Create a cluster with a bucket" in docs/bucket.md, or None'
+    )
     retention_days: int = Field(ge=1, le=9999, description="1 to 9999 days")
     full_schedule: Calendar
     diff_schedule: OptionalCalendar
@@ -44,9 +48,11 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
     @property
     def all_repositories(self) -> tuple[Repository, ...]:
         """Return all repositories in the order of pgBackRest's numbers, from 1 on."""
-        main = Posix(
+        directory: dict[str, Any] = {"type": "posix", "path": self.repository_path}
+        store = self.bucket.model_dump(exclude_unset=True) if self.bucket else directory
+        main = TYPES[store["type"]](
+            **store,
             name=MAIN,
-            path=self.repository_path,
             retention_days=self.retention_days,
             full_schedule=self.full_schedule,
             diff_schedule=self.diff_schedule,
@@ -54,6 +60,11 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
             verify_schedule=self.verify_schedule,
         )
         return (main, *self.repositories)
+
+    @property
+    def location(self) -> str:
+        """Return where repository 1 is."""
+        return self.bucket.url if self.bucket else self.repository_path
 
     def workers(self, cores: int) -> int:
         """Return pgBackRest's process-max for a host: half of its cores, but at least two.
@@ -91,6 +102,7 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
         return self
 
 
+Stanza = Annotated[str, Field(pattern=r"^[a-z][a-z0-9-]{0,49}$")]
 PublicKey = Annotated[
     str, Field(pattern=r"^(ssh-ed25519|ecdsa-sha2-nistp(256|384|521)|ssh-rsa) [A-Za-z0-9+/]+=*$")
 ]
@@ -110,16 +122,18 @@ class Reader(BaseModel, extra="forbid", frozen=True):
 
 
 class Source(BaseModel, extra="forbid", frozen=True):
-    """The repository that this cluster can be cloned from.
+    """The repository that this cluster can be cloned from, on another cluster's repository host.
 
     + stanza: the other cluster's name
     + address, host_key: of its repository host
+    + repository: its number there
     """
 
-    stanza: str = Field(pattern=r"^[a-z][a-z0-9-]{0,49}$")
+    stanza: Stanza
     address: IPv4Address
     ssh_port: Port = 22
     host_key: PublicKey
+    repository: int = Field(default=1, ge=1, le=256)
 
     @property
     def known_host(self) -> str:
@@ -132,12 +146,38 @@ class Source(BaseModel, extra="forbid", frozen=True):
         return f"{self.stanza} at {self.address}"
 
 
+class DirectSource(BaseModel, extra="forbid", frozen=True):
+    """The repository that this cluster can be cloned from, which it reads with keys of its own."""
+
+    stanza: Stanza
+    store: AnyStore
+
+    @property
+    def repository(self) -> int:
+        return 1
+
+    @property
+    def label(self) -> str:
+        return f"{self.stanza} in {self.store.path} ({self.store.type})"
+
+
+def _kind_of_source(value: Any) -> str:
+    has_store = "store" in value if isinstance(value, dict) else isinstance(value, DirectSource)
+    return "direct" if has_store else "host"
+
+
+AnySource = Annotated[
+    Annotated[Source, Tag("host")] | Annotated[DirectSource, Tag("direct")],
+    Discriminator(_kind_of_source),
+]
+
+
 class Clone(Component, prefix="clone_", group="pgbackrest"):
     """Clones: who may read this cluster's repository, and which cluster this one is cloned from."""
 
     readers: tuple[Reader, ...] = Field(
         description='a list as in "Clone a cluster" in docs/clone.md, or []'
     )
-    source: Source | None = Field(
+    source: AnySource | None = Field(
         description='a repository as in "Clone a cluster" in docs/clone.md, or None'
     )

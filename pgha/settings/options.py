@@ -87,8 +87,8 @@ class Options(Component, prefix=""):
     )
     # Leaving.
     leaving: str | None = Field(None, description="names of hosts, separated by commas")
-    leaving_group: Literal["postgres", "etcd", "haproxy"] | None = Field(
-        None, description="postgres, etcd or haproxy"
+    leaving_group: Literal["postgres", "etcd", "haproxy", "pgbackrest"] | None = Field(
+        None, description="postgres, etcd, haproxy or pgbackrest"
     )
     delete_backups: Literal["yes"] | None = Field(
         None,
@@ -101,6 +101,11 @@ class Options(Component, prefix=""):
         None,
         title="The repository, if there are several.",
         description="the name of a repository",
+    )
+    as_of: str | None = Field(
+        None,
+        title="Read a bucket with versions as it was at this time, before backups were deleted.",
+        description='a time, such as "2026-03-01 14:30+01:00"',
     )
     database: str | None = Field(
         None,

@@ -8,7 +8,7 @@ from typing import Any
 
 import click
 
-from pgha_cli.command_line import EXCLUDE, command, excluding, host, options, run
+from pgha_cli.command_line import EXCLUDE, backup_options, command, excluding, host, options, run
 
 HEADING = "Deploy"
 
@@ -17,7 +17,7 @@ HEADING = "Deploy"
 @click.argument("folder", type=click.Path(path_type=Path))
 @click.option("--database", metavar="ADDRESSES", help="Database hosts, separated by commas.")
 @click.option("--haproxy", metavar="ADDRESSES", help="HAProxy hosts, separated by commas.")
-@click.option("--backup", metavar="ADDRESS", help="The repository host.")
+@backup_options
 @click.option("--clients", metavar="NETWORKS", help="Networks whose clients may connect.")
 @click.option("--user", metavar="NAME", help="The user that logs in to the hosts with SSH.")
 def new(folder: Path, **given: str | None) -> None:
@@ -28,6 +28,7 @@ def new(folder: Path, **given: str | None) -> None:
     \b
         pgha new shop
         pgha new staging --database 192.0.2.11
+        pgha new shop --backup s3://acme-backups --region eu-central-1
         pgha new shop --database 192.0.2.11,192.0.2.12,192.0.2.13 --haproxy 192.0.2.31 \\
             --backup 192.0.2.41 --clients 10.0.0.0/8 --user deploy
     """

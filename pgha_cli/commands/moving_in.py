@@ -8,7 +8,7 @@ import click
 
 from operations.procedures.importing import actions
 from operations.procedures.importing.move import State
-from pgha_cli.command_line import YES, command, enter, inventory, options, run
+from pgha_cli.command_line import YES, backup_options, command, enter, inventory, options, run
 
 HEADING = "Move in"
 
@@ -76,7 +76,7 @@ def import_database(
 @click.option("--from", "address", metavar="ADDRESS", help="The host that runs PostgreSQL.")
 @click.option("--database", metavar="ADDRESSES", help="More database hosts, for new replicas.")
 @click.option("--haproxy", metavar="ADDRESSES", help="HAProxy hosts, separated by commas.")
-@click.option("--backup", metavar="ADDRESS", help="The repository host.")
+@backup_options
 @click.option("--clients", metavar="NETWORKS", help="Networks whose clients may connect.")
 @click.option("--user", metavar="NAME", help="The user that logs in to the hosts with SSH.")
 @click.option("--preview", is_flag=True, help="Only show the difference.")

@@ -1,7 +1,10 @@
 """Take backups, and get data back from them."""
 
 import math
+import subprocess
+import sys
 from collections.abc import Sequence
+from pathlib import Path
 from time import time
 
 import click
@@ -9,11 +12,13 @@ import click
 from operations import sessions
 from operations.pgbackrest import place, repositories
 from operations.procedures import accidents, put_back
+from operations.procedures.restore.source import own_repository
 from pgha.errors import ClusterError
 from pgha.procedures.restore import names
 from pgha.procedures.restore.accidents import local, parse_moment
 from pgha.procedures.restore.targets import parse_target
 from pgha.settings.repositories import MAIN
+from pgha.tasks import option
 from pgha_cli import scripts
 from pgha_cli.command_line import YES, command, enter, inventory, options, program, run
 
@@ -59,12 +64,14 @@ def backup(kind: str, repository: str | None) -> None:
 @click.option("--until", metavar="TIME", help="An age or a time; by default, now.")
 @click.option("--database", metavar="NAME", help="Only this database.")
 @click.option("--json", "is_json", is_flag=True, help="Print JSON.")
+@options("repository", "as_of")
 def list_accidents(
-    tables: Sequence[str], since: str, until: str | None, database: str | None, is_json: bool
-) -> None:
+    tables: Sequence[str], since: str, until: str | None, database: str | None, is_json: bool,
+    repository: str | None, as_of: str | None,
+) -> None:  # fmt: skip
     """List each DROP, TRUNCATE, and large DELETE or UPDATE, newest first.
 
-    It reads the WAL archive on the repository host, and changes no data.
+    It reads the WAL archive, and changes no data.
 
     \b
         pgha accidents
@@ -76,8 +83,12 @@ def list_accidents(
             f"--since {local(start)} is {'after --until' if start > end else 'in the future'}",
             "Use an earlier time for --since, such as 7d.",
         )
-    question = accidents.Question(start, end, names.split(tables), database, program())
-    accidents.show(enter("accidents"), question, is_json)
+    tables, cluster = names.split(tables), enter("accidents")
+    source = own_repository(cluster, repository, as_of)
+    selected = {"repository": repository, "as_of": source.as_of}
+    selection = " ".join(option(name, value) for name, value in selected.items() if value)
+    question = accidents.Question(start, end, tables, database, program(), selection)
+    accidents.show(cluster, source, question, is_json)
 
 
 @command(HEADING)
@@ -89,10 +100,11 @@ def list_accidents(
     is_flag=True,
     help="Put back the data from before a restore, or cancel an unfinished one.",
 )
-@options("repository", "confirm")
+@click.option("--new-hosts", is_flag=True, help="All hosts were lost: deploy the new ones first.")
+@options("repository", "as_of", "confirm")
 def restore(
     target: str | None, before: str | None, preview: bool, undo: bool, repository: str | None,
-    confirm: str | None,
+    new_hosts: bool, as_of: str | None, confirm: str | None,
 ) -> None:  # fmt: skip
     """Restore the whole cluster to an earlier time, in place. The old data is kept.
 
@@ -103,6 +115,7 @@ def restore(
         pgha restore "2026-03-01 14:29+01:00" --preview
         pgha restore "2026-03-01 14:29+01:00"
         pgha restore --before 7341-2-3E54DA8
+        pgha restore latest --new-hosts
         pgha restore --undo 20260301T143512Z
     """
     if before and undo:
@@ -110,9 +123,26 @@ def restore(
     target = _target(target, before)
     if not (target or undo):
         raise ClusterError("no time given", "Add one, such as 2026-03-01 14:29+01:00.")
+    if new_hosts and (undo or preview):
+        raise click.UsageError("--new-hosts cannot be combined with --undo or --preview.")
     more = ["--dry"] if preview else []
-    data = {"target": target, "repository": repository, "confirm": confirm}
+    data = {"target": target, "repository": repository, "as_of": as_of, "confirm": confirm}
+    if new_hosts and target:
+        _deploy_empty(target, as_of)
     run("restore --undo" if undo else "restore", data, *more)
+
+
+def _deploy_empty(target: str, as_of: str | None) -> None:
+    """Deploy the cluster that a restore replaces. A process can run only one script."""
+    parse_target(target)  # a typo must not cost a deploy
+    words = ["deploy", "-y", "--bootstrap=empty", "-c", str(inventory())]
+    if as_of:
+        parse_moment(as_of, time())
+        words.append(f"--set=as_of={as_of}")
+    if status := subprocess.run(
+        [sys.executable, str(Path(__file__).parents[1]), *words]
+    ).returncode:
+        sys.exit(status)
 
 
 @command(HEADING, "restore-table")
@@ -124,11 +154,12 @@ def restore(
     "--lost-rows", is_flag=True, help="Only the rows that the accident deleted or changed."
 )
 @click.option("--limit", metavar="HOST", hidden=True)
-@options("database", "load")
+@options("database", "load", "repository", "as_of")
 @YES
 def restore_table(
     tables: Sequence[str], at: str | None, before: str | None, puts_back: bool, lost_rows: bool,
     limit: str | None, database: str | None, load: str | None, yes: bool,
+    repository: str | None, as_of: str | None,
 ) -> None:  # fmt: skip
     """Restore tables, rows or a database, while the cluster keeps running.
 
@@ -153,30 +184,33 @@ def restore_table(
         moment, tables = parse_target(target), names.split(tables)
         cluster = enter("restore-table --put-back", not yes)
         name, folder = database or cluster.app.database, scripts.state_folder(inventory())
-        put_back.restore(
-            cluster, put_back.Request(moment, name, tables, lost_rows, puts_back, folder)
-        )
+        request = put_back.Request(moment, name, tables, lost_rows, puts_back, folder)
+        put_back.restore(own_repository(cluster, repository, as_of), request)
     else:
         data = {"target": target, "tables": ",".join(tables) or None, "database": database}
-        run("restore-table", {**data, "load": load}, *([f"--limit={limit}"] if limit else []))
+        data |= {"load": load, "repository": repository, "as_of": as_of}
+        run("restore-table", data, *([f"--limit={limit}"] if limit else []))
 
 
 @command(HEADING, "test-backup")
-def test_backup() -> None:
+@options("repository")
+def test_backup(repository: str | None) -> None:
     """Restore the newest backup for a test.
 
     \b
         pgha test-backup
     """
-    run("test-backup")
+    run("test-backup", {"repository": repository})
 
 
 @command(HEADING)
 @click.argument("target", required=False)
 @BEFORE
 @click.option("--preview", is_flag=True, help="Only show what the clone would do.")
-@options("confirm")
-def clone(target: str | None, before: str | None, preview: bool, confirm: str | None) -> None:
+@options("as_of", "confirm")
+def clone(
+    target: str | None, before: str | None, preview: bool, as_of: str | None, confirm: str | None
+) -> None:
     """Make this cluster a copy of another one, at any time.
 
     The setting `clone_source` names the other one.
@@ -186,4 +220,5 @@ def clone(target: str | None, before: str | None, preview: bool, confirm: str | 
         pgha clone --before 7341-2-3E54DA8
     """
     more = ["--dry"] if preview else []
-    run("clone", {"target": _target(target, before) or "latest", "confirm": confirm}, *more)
+    data = {"target": _target(target, before) or "latest", "as_of": as_of, "confirm": confirm}
+    run("clone", data, *more)

@@ -99,7 +99,7 @@ HOSTS_OF_OPERATIONS: dict[str, set[str]] = {
     "Exchange SSH keys": NODES | {"pgbackrest"},
     "Issue certificates": set(FIVE_HOSTS),
     "Configure WAL archiving": NODES,
-    "Configure the repository host": {"pgbackrest"},
+    "Configure the repositories": {"pgbackrest"},
     "Update etcd credentials": NODES,
     "Start etcd": NODES,
     "Enable etcd authentication": {"node1"},

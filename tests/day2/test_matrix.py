@@ -5,12 +5,14 @@ and `make test-matrix` runs all cells.
 """
 
 import os
-from itertools import cycle
+from dataclasses import replace
+from itertools import cycle, product
 from pathlib import Path
 
 import pytest
 
 from pgha.tasks import NONE, TASKS, WAY_BACK, State
+from tests.support.clusters import BUCKET
 from tests.support.matrix import CONDITIONS, OWN_REFUSALS, USES, run_cell
 
 CELLS = [(task, condition) for task in TASKS for condition in CONDITIONS]
@@ -48,3 +50,19 @@ def test_a_task_works_or_is_refused_before_any_change(
         assert ("commits have no second copy" in run.stderr) == is_last
     if name == "status":
         assert given.cause in run.stdout
+
+
+WITH_BACKUPS = [name for name, task in TASKS.items() if task.needs == ("pgbackrest",)]
+BUCKET_CELLS = [(name, "replica down") for name in WITH_BACKUPS[:3]]
+if os.environ.get("PGHA_MATRIX") == "whole":
+    BUCKET_CELLS = [*product(TASKS, ("healthy", "replica down", "primary down"))]
+
+
+@pytest.mark.parametrize(("name", "condition"), BUCKET_CELLS)
+def test_the_same_holds_without_a_repository_host(
+    name: str, condition: str, secrets_file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    settings = USES[name].settings | {"pgbackrest_bucket": BUCKET | {"key_type": "auto"}}
+    monkeypatch.setenv("PGHA_GROUPS", '{"pgbackrest": []}')
+    monkeypatch.setitem(USES, name, replace(USES[name], settings=settings))
+    test_a_task_works_or_is_refused_before_any_change(name, condition, secrets_file, tmp_path)

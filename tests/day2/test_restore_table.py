@@ -58,9 +58,9 @@ REFUSED: dict[str, tuple[dict[str, str], list[str]]] = {
         ["cannot load a whole database", "Name tables, or leave load= out"],
     ),
     "load=no": ({"target": TARGET, "load": "no"}, ["load cannot be 'no'"]),
-    "another repository": (
+    "an unknown repository": (
         {"target": TARGET, "repository": "offsite"},
-        ["tables can only be restored from repository main"],
+        ["there is no repository 'offsite'"],
     ),
     "load into another database": (
         {"target": TARGET, "load": "yes", "tables": "x", "database": "shop"},

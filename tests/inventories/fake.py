@@ -21,12 +21,16 @@ from pgha.postgres.patroni_config import dynamic_configuration
 from pgha.systems.platforms import Platform as _Platform
 from pgha.systems.sizing import Hardware as _Hardware
 from tests.support.clusters import ADDRESSES as _ADDRESSES
+from tests.support.clusters import BUCKET as _BUCKET
 from tests.support.clusters import FIVE_HOSTS as _FIVE_HOSTS
 from tests.support.clusters import REQUEST as _REQUEST
 from tests.support.clusters import cluster_with as _cluster_with
 
 _groups = _FIVE_HOSTS | _json.loads(_os.environ.get("PGHA_GROUPS", "{}"))
-_monitored = _cluster_with(groups=_groups, monitoring_networks=["10.2.0.0/24"])
+_bucket = None if _groups["pgbackrest"] else _BUCKET
+_monitored = _cluster_with(
+    groups=_groups, pgbackrest_bucket=_bucket, monitoring_networks=["10.2.0.0/24"]
+)
 _cluster = _replace(_monitored, hardware=_Hardware(8000, 4, 100000))
 _packages = _Platform("debian", "bookworm", 18).packages(frozenset(_GROUPS), True, (), _PORTS)
 _live = dynamic_configuration(_cluster) | {"pgha_applied": dynamic_configuration(_cluster)}

@@ -245,7 +245,11 @@ def test_a_failed_unit_names_its_cause(log: list[str], cause: str) -> None:
     unit = UnitState(load="loaded", active="failed", enabled="static", started=0)
     last = UnitRun(running=False, failed=True, log=log)
     node: Any = SimpleNamespace(cluster=CLUSTER)
-    with patch.object(backups, "read", side_effect=[{"units": {name: unit}}, None, last]):
+    with (
+        patch("operations.run.active_hosts", return_value=["pgbackrest"]),
+        patch.object(backups, "read", return_value=None),
+        patch.object(backups, "read_if_up", side_effect=[{"units": {name: unit}}, last]),
+    ):
         outcome = backups.backup(CLUSTER, *backups.collect(node, SECRETS))
     assert f"{name} {cause}" in outcome.evidence.split("; ")
 

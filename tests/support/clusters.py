@@ -13,7 +13,7 @@ from cryptography.x509.oid import NameOID
 
 from pgha import sites
 from pgha.cluster import Cluster
-from pgha.hosts import REQUIRED_GROUPS
+from pgha.hosts import GROUPS
 from pgha.inventory.names import InventoryHost
 from pgha.inventory.validation import build_cluster
 from pgha.secrets import NAMES, Secrets, ca_rotation
@@ -83,6 +83,8 @@ OFFSITE = {
     "full_schedule": "Sun 05:00",
     "incr_schedule": "hourly",
 }
+BUCKET = {key: OFFSITE[key] for key in ("type", "bucket", "endpoint", "region", "path")}
+WITH_BUCKET: dict[str, Any] = {"groups": {"pgbackrest": ()}, "pgbackrest_bucket": BUCKET}
 ELSEWHERE = {
     "name": "elsewhere",
     "type": "sftp",
@@ -174,7 +176,7 @@ def inventory_of(
 ) -> list[InventoryHost]:
     """Return an inventory of hosts with numbers, given the numbers in each group."""
     groups = dict(
-        zip(REQUIRED_GROUPS, (set(etcd), set(postgres), set(haproxy), {pgbackrest}), strict=True)
+        zip(GROUPS[:4], (set(etcd), set(postgres), set(haproxy), {pgbackrest}), strict=True)
     )
     return [
         InventoryHost(

@@ -21,7 +21,7 @@ from operations.monitoring import exporters, own_metrics, server
 from operations.packages import updates
 from operations.patroni import early_failover, failover_slots, site
 from operations.patroni import members as patroni
-from operations.pgbackrest import clones, restore_test
+from operations.pgbackrest import clones, move, restore_test
 from operations.pgbackrest import hosts as pgbackrest
 from operations.pgbackrest import site as site_backups
 from operations.procedures.adopt import steps
@@ -33,11 +33,13 @@ from pgha.cluster import Node
 from pgha.procedures.adopt import SCRIPT as ADOPT_SCRIPT
 from tests.support import adoption, harness
 from tests.support.clusters import (
+    BUCKET,
     ELSEWHERE,
     FIVE_HOSTS,
     OFFSITE,
     READER,
     SOURCE,
+    WITH_BUCKET,
 )
 
 PLATFORMS = tuple(harness.PLATFORMS)
@@ -120,7 +122,7 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     }
     outcome = harness.run(keepalived.configure, with_virtual_ip)
     contents |= {("haproxy", path): text for path, text in outcome.files.items()}
-    contents |= _monitoring(platform) | _upgrades(platform) | _sites(platform)
+    contents |= _monitoring(platform) | _upgrades(platform) | _sites(platform) | _bucket(platform)
     adopted = Node(adoption.CLUSTER, adoption.CLUSTER.host("node1"), adoption.PLATFORM)
     part = steps.Adoption("primary", adoption.running(), has_begun=False)
     contents["node1", ADOPT_SCRIPT] = steps.script(adopted, part)
@@ -162,6 +164,29 @@ def _sites(platform: str) -> dict[tuple[str, str], str]:
         (host, path): text
         for operation, host in runs
         for path, text in harness.run(operation, {**case, "host": host}).files.items()
+    }
+
+
+def _bucket(platform: str) -> dict[tuple[str, str], str]:
+    """Return the scripts of a move to a bucket, and those of node4 in such a cluster."""
+    role = {"pgbackrest_bucket": BUCKET | {"key_type": "auto"}}
+    members = role | {"groups": WITH_BUCKET["groups"] | {"node4": ["postgres"]}}
+    moving = {"ConfiguredBuckets": {move.NEXT_CONFIG: ""}, "LastRun": "succeeded"}
+    case = {"platform": platform, "facts": BARE | moving | {"ClusterId": "7"}}
+    runs: list[tuple[Any, str, object]] = [
+        (move.to_bucket, "pgbackrest", role),
+        (pgbackrest.configure_sharing, "node4", members),
+        (pgbackrest.configure_repository_host, "node4", members),
+        (pgbackrest.configure_database_host, "node4", members),
+        (restore_test.install_timers, "node4", members),
+    ]
+    return {
+        (host, path): text
+        for operation, host, cluster in runs
+        for path, text in harness.run(
+            operation, {**case, "host": host, "active": [host], "cluster": cluster}
+        ).files.items()
+        if text.startswith("#!")
     }
 
 

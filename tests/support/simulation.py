@@ -19,6 +19,7 @@ from pyinfra.api import Host
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.connectors.fake import FakeConnector
 
+from facts.bucket import Claim
 from facts.environment import HostEnvironment
 from facts.files import ComponentState, UnitState
 from facts.foreign import ForeignSoftware
@@ -122,6 +123,9 @@ class Simulation:
         is_adopting = "not-adopted" in (self.adoption or {}).get(host, ())
         upgrade = self.MajorProgress(host)
         return Work(self.plans.get(host, {}), upgrade, is_adopting, self.leaving, self.cas)
+
+    def OtherClaim(self, _: str) -> Claim:
+        return Claim()
 
     def MemberFindings(self, _: str, **__: Any) -> None:
         return None

@@ -180,6 +180,15 @@ def test_alerts_tell_old_backups_from_a_check_that_does_not_run(
     assert run(tmp_path, QUIET | series, {"2d": alerts}) == ""
 
 
+def test_only_the_newest_result_of_the_members_counts(tmp_path: Path) -> None:
+    series: dict[str, tuple[float, float]] = {}
+    for host, finished, passed in (("node1", STOPPED, 0), ("node2", RUNS, 1)):
+        labels = f'{{cluster="pgha", host="{host}", check="restore-test"}}'
+        series[f"pgha_check_finished_timestamp_seconds{labels}"] = finished
+        series[f"pgha_check_success{labels}"] = passed, passed
+    assert run(tmp_path, QUIET | series, {"9d": []}) == ""
+
+
 def test_every_alert_says_what_to_do() -> None:
     assert len({rule["alert"] for rule in ALERTS}) == len(ALERTS) >= 25
     for rule in ALERTS:

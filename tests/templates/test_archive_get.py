@@ -19,7 +19,7 @@ class Archive:
     def __init__(self, folder: Path) -> None:
         self.folder, self.log, self.status = folder, folder / "log", folder / "status"
         text = files.render(
-            "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder,
+            "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder, unreachable="",
             controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
             other=None,
         )  # fmt: skip

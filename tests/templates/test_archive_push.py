@@ -58,6 +58,7 @@ def push(data: Path, refused: str, wal: str = f"pg_wal/{READY[0]}") -> tuple[int
         stanza="pgha",
         configs=configs,
         site_slot="",
+        claim="",
         controldata="pg_controldata",
         socket_dir=data,
     )

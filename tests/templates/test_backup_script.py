@@ -18,6 +18,7 @@ def backup(
     """Take a backup with a fake pgbackrest, on a disk with room until the file `full` exists."""
     text = files.render(
         "pgbackrest/pgha-backup.j2",
+        claim="",
         cluster=cluster_with(),
         keep_reserve="keep-reserve",
         pgbackrest="pgbackrest",

@@ -21,6 +21,7 @@ def check(
     restore_test = folder / "restore-test"
     text = files.render(
         "restore/pgha-check.j2",
+        restore_jobs=["restore-test"],
         cluster=cluster,
         restore_test=restore_test,
         pgbackrest="pgbackrest",

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from operations.util import files
+from tests.support.clusters import cluster_with
 
 GIB = 1024 * 1024  # in df's unit
 
@@ -14,7 +15,7 @@ GIB = 1024 * 1024  # in df's unit
 def disk(tmp_path: Path) -> Path:
     """The script, with a df that prints the size and free space in the file `space`."""
     for name, text in {
-        "keep-reserve": files.render("pgbackrest/pgha-keep-reserve.j2"),
+        "keep-reserve": files.render("pgbackrest/pgha-keep-reserve.j2", cluster=cluster_with()),
         "df": '#!/bin/sh\necho head; read -r size free <space; echo "/dev/x $size 1 $free 1% /"\n',
     }.items():
         (tmp_path / name).write_text(text)

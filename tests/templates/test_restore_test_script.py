@@ -95,7 +95,7 @@ class RestoreTest:
             "pg_amcheck": "#!/bin/sh\n[ ! -e damaged ]\n",
             "pg_controldata": "#!/bin/sh\necho 'max_prepared_xacts setting:           7'\n",
             "sleep": "#!/bin/sh\n",
-            "keep-reserve": files.render("pgbackrest/pgha-keep-reserve.j2"),
+            "keep-reserve": files.render("pgbackrest/pgha-keep-reserve.j2", cluster=cluster_with()),
             "script": self._script(**settings),
         }.items():
             (folder / name).write_text(text)

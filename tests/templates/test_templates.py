@@ -9,6 +9,7 @@ import shutil
 import subprocess
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -126,7 +127,13 @@ SECRETS_IN: dict[Any, set[str]] = {
         "elsewhere.passphrase",
     },
     ("pgbackrest", f"{repositories.KEYS}/elsewhere.private_key"): {"elsewhere.private_key"},
-    ("pgbackrest", "/etc/pgha/pgbackrest-restore-test.conf"): {"backup_cipher"},
+    ("pgbackrest", "/etc/pgha/pgbackrest-restore-test.conf"): {
+        "backup_cipher",
+        "offsite.key",
+        "offsite.key_secret",
+        "elsewhere.passphrase",
+    },
+    "/usr/local/sbin/pgha-turn": {"etcd_patroni"},
     ("pgbackrest", "/etc/pgha/pgbackrest-reader.conf"): {"backup_cipher"},
 }
 
@@ -226,9 +233,8 @@ def test_etcdctl_of_root_does_not_alter_the_password(password: str, tmp_path: Pa
 
 
 def test_all_files_name_the_same_stanza() -> None:
-    cluster = cluster_with(cluster_name="shop-2")
     written.cache_clear()
-    with patch.object(harness, "cluster_with", lambda **_: cluster):
+    with patch.object(harness, "cluster_with", partial(cluster_with, cluster_name="shop-2")):
         everything = list(texts())
     written.cache_clear()
     options = r"(?:--|^)stanza[= ]'?([\w-]+)"  # in scripts a variable holds it
@@ -778,7 +784,7 @@ def test_options_of_each_repository_type(name: str) -> None:
     result = repositories.options_by_number(cluster, secrets)[2]
     assert result.items() >= options.items()
     assert [name for name in result if name.endswith("-key")] == keys
-    key_files = repositories.key_files(cluster, secrets)
+    key_files = pgbackrest.key_files(cluster, secrets)
     assert [file.content for file in key_files] == (["itsKey\n"] if name == "gcs" else [])
 
 

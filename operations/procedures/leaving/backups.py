@@ -4,13 +4,16 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
+from facts.bucket import Claim
 from operations import Commands, operation, run
-from operations.pgbackrest import hosts, place, repositories
+from operations.pgbackrest import claim, hosts, place, repositories
 from operations.procedures.leaving import traces
 from operations.procedures.leaving.services import remove_command, rmdir_command
 from operations.procedures.restore.plan import stamp
 from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
 from pgha.settings.repositories import Posix
+from pgha.tasks import option
 
 # Runs in a repository, with the stanza and the new directory as arguments.
 MOVE = (
@@ -54,6 +57,11 @@ def delete(node: Node) -> Commands:
     cluster, directories = node.cluster, repositories.local_directories(node.cluster)
     others = elsewhere(cluster) if place.is_here(node) else {}
     if others and traces.matching([], [hosts.CONFIG]):
+        if state.is_executing and claim.of_other(cluster) != Claim():
+            raise ClusterError(
+                f"could not verify that no other cluster uses {cluster.pgbackrest.location}",
+                f"Run `pgha pgbackrest info` to see why, or leave {option('delete_backups')} out.",
+            )
         yield hosts.pgbackrest_command(cluster, "stop --force")
         for number in others:
             yield hosts.pgbackrest_command(cluster, f"--repo={number} --force stanza-delete")

@@ -5,7 +5,7 @@ from pyinfra.api import StringCommand
 
 from facts.lock import FILE as LOCK
 from operations import Commands, operation, preflight, run, status
-from operations.pgbackrest import place, repositories
+from operations.pgbackrest import claim, place, repositories
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.leaving import backups, services, software, traces, uninstall
 from operations.procedures.leaving.traces import PARTS
@@ -26,6 +26,8 @@ def check() -> Node:
     """Return this host, or refuse to touch one that does not belong to this cluster."""
     node = preflight.enter()
     _refuse_excluded(node.cluster)
+    if run.options().delete_backups and place.is_here(node):
+        claim.refuse_other(node.cluster)
     if uninstall.is_installed(node):
         _data()[node.name] = services.data_directories(node, PARTS)
     return node

@@ -26,16 +26,21 @@ class Departure:
     + host: with the groups that it leaves
     + is_whole: it stays in no group
     + is_reachable: it takes part in this run; otherwise, it is taken for lost
+    + takes_backups: it does so afterwards, as the repository host or as a member
     """
 
     host: Host
     is_whole: bool
     is_reachable: bool
+    takes_backups: bool = False
 
     @property
     def parts(self) -> list[str]:
         """Return what is removed from this host: see traces.PARTS."""
-        return [part for part in PARTS if self.is_whole or part in self.host.groups]
+        groups = {*self.host.groups} - {"pgbackrest"}
+        if (self.host.is_postgres or self.host.is_repository) and not self.takes_backups:
+            groups.add("pgbackrest")
+        return [part for part in PARTS if self.is_whole or part in groups]
 
 
 @dataclass(frozen=True)
@@ -120,7 +125,12 @@ def _departures(node: Node) -> tuple[Departure, ...]:
     if group:  # an interrupted run may have taken the host out of every list already
         groups |= {host.name: groups[host.name] | {group} for host in connections.leaving()}
     return tuple(
-        Departure(replace(host, groups=groups[name]), name not in staying, name in active)
+        Departure(
+            replace(host, groups=groups[name]),
+            name not in staying,
+            name in active,
+            staying.get(name) in cluster.backup_hosts,
+        )
         for name, host in hosts.items()
     )
 

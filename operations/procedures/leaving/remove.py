@@ -22,6 +22,7 @@ from pgha.inventory import editing
 from pgha.secrets import Secrets
 from pgha.text import listed
 
+STOP_FIRST = ("haproxy", "pgbackrest", "postgres")
 _data = per_run(dict[str, list[str]])
 """By name, the leaving hosts on which a deploy has left anything, with their data directories."""
 
@@ -64,7 +65,7 @@ def stop(node: Node, plan: Plan) -> None:
         if departure.host.name == node.name and node.name in _data():
             if departure.host.is_postgres:
                 members.require_replica(plan)
-            parts = [part for part in departure.parts if part in ("haproxy", "postgres")]
+            parts = [part for part in departure.parts if part in STOP_FIRST]
             services.stop(node, parts, "HAProxy and PostgreSQL")
     if plan.leaving("postgres"):
         run.barrier("drop the slots")

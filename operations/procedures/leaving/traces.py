@@ -10,7 +10,7 @@ from operations.etcd import members as etcd
 from operations.monitoring import server as prometheus
 from operations.packages import apt
 from operations.patroni import early_failover, failover_slots, site
-from operations.pgbackrest import clones, hosts, repositories
+from operations.pgbackrest import claim, clones, hosts, repositories, turns
 from operations.pgbackrest.repositories import UNITS
 from operations.util.errors import readable
 from operations.util.reading import read
@@ -61,8 +61,9 @@ def of(node: Node) -> dict[str, Traces]:
             (f"{DIRECTORY}/pgbouncer", haproxy.LOST_PRIMARY, "/run/haproxy-admin.sock"),
         ),
         "pgbackrest": Traces(
-            (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*"),
-            (repositories.KEYS, clones.HOME,
+            (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*",
+             turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE),
+            (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, clones.HOME,
              *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
              "/var/lib/systemd/timers/stamp-pgbackrest-backup*@*.timer",
              "/var/lib/systemd/timers/stamp-pgha-check@*.timer"),

@@ -1,6 +1,6 @@
 """Bring tables, rows or a database from an earlier time back into the running cluster.
 
-The repository host restores a temporary copy. Its data passes through this process to the primary.
+One host restores a temporary copy. Its data passes through this process to the primary.
 """
 
 from collections.abc import Sequence
@@ -8,14 +8,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from operations import sessions
-from operations.pgbackrest import place
 from operations.procedures.psql import LOCK_TIMEOUT, SessionError
 from operations.procedures.put_back import database, rows, tables
 from operations.procedures.put_back.copy import Database, on_primary, restored
-from operations.procedures.restore.source import archive_now
+from operations.procedures.restore.source import BackupSource, archive_now
 from operations.procedures.restore.tables import suffix
 from operations.util.screen import tell
-from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore.targets import Target
 from pgha.text import some
@@ -39,8 +37,8 @@ class Request:
     folder: Path
 
 
-def restore(cluster: Cluster, request: Request) -> None:
-    node = sessions.member(place.name(cluster))
+def restore(source: BackupSource, request: Request) -> None:
+    node = sessions.member(source.host)
     live = on_primary(sessions.primary(), request.database)
     if not request.tables:
         if not request.puts_back:
@@ -53,10 +51,10 @@ def restore(cluster: Cluster, request: Request) -> None:
             "Name another one with --database. To put back a dropped database, name no table.",
         )
     if request.target.kind != "before":  # the search has found that one in the archive
-        for note in archive_now(node):
+        for note in archive_now(node, source):
             tell(f"Warning: {note}.")
     try:
-        _restore(node, live, request)
+        _restore(source, live, request)
     except SessionError as error:
         if error.code != LOCK_TIMEOUT:
             raise
@@ -66,12 +64,12 @@ def restore(cluster: Cluster, request: Request) -> None:
         ) from None
 
 
-def _restore(node: Node, live: Database, request: Request) -> None:
+def _restore(source: BackupSource, live: Database, request: Request) -> None:
     if request.only_rows:
         file = request.folder / f"lost-rows-{request.target.value}.csv"
-        rows.undo(node, live, request.target, request.tables, request.puts_back, file)
+        rows.undo(source, live, request.target, request.tables, request.puts_back, file)
         return
-    with restored(node, request.target, request.database) as copy:
+    with restored(source, request.target, request.database) as copy:
         if request.tables:
             tables.put_back(copy, live, request.tables, suffix())
         else:

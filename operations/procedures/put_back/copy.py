@@ -1,4 +1,4 @@
-"""A temporary copy of the cluster at an earlier time, on the repository host."""
+"""A temporary copy of the cluster at an earlier time, on a host that takes backups."""
 
 import shlex
 from collections.abc import Iterator, Sequence
@@ -9,9 +9,11 @@ from itertools import chain
 from typing import Any
 
 from facts import MARK, own_output
+from operations import sessions
 from operations.pgbackrest.repositories import KEEP_RESERVE
 from operations.pgbackrest.restore_test import RESTORE_TEST
 from operations.procedures.psql import Session, Tools
+from operations.procedures.restore.source import BackupSource
 from operations.procedures.restore.tables import HINT, recovery_to
 from operations.util.screen import Line, step, tell
 from pgha import PROJECT
@@ -92,16 +94,17 @@ def on_primary(primary: Node, name: str) -> Database:
 
 @contextmanager
 def restored(
-    node: Node, target: Target, name: str, title: str = "restore a copy"
+    source: BackupSource, target: Target, name: str, title: str = "restore a copy"
 ) -> Iterator[Database]:
     """Yield a database as it was. The host removes the copy when this block or process ends."""
-    recovery, folder = recovery_to(node.cluster, target), node.cluster.pgbackrest.restore_test_path
+    node = sessions.member(source.host)
+    recovery, folder = recovery_to(source, target), node.cluster.pgbackrest.restore_test_path
     for note in recovery.notes:
         tell(f"Warning: {note}.")
-    programs, variables = node.platform.postgresql_bin, []
+    programs, variables = node.platform.postgresql_bin, [*recovery.variables]
     if recovery.earlier:
         programs = at_version(node, recovery.earlier[0]).platform.postgresql_bin
-        variables = [f"PGHA_BIN={programs}", "PGHA_ARCHIVE={}-{}".format(*recovery.earlier)]
+        variables += [f"PGHA_BIN={programs}", "PGHA_ARCHIVE={}-{}".format(*recovery.earlier)]
     words = ["env", "-u", "PGPORT", *variables, KEEP_RESERVE, folder, RESTORE_TEST, "open"]
     words += [recovery.settings, str(recovery.size), *recovery.backups]
     copy = Database(Tools(node.name, programs), f"the copy on {node.name}", folder, 5432, name)

@@ -16,8 +16,8 @@ import click
 from operations.procedures.put_back import choice, large_objects
 from operations.procedures.put_back.copy import Database, array, restored, sql
 from operations.procedures.put_back.tables import LOCK_TIMEOUT
+from operations.procedures.restore.source import BackupSource
 from operations.util.screen import ask, step, tell
-from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore.targets import Target
 from pgha.sql import literal
@@ -31,7 +31,12 @@ OPEN = ("deleted", "changed")
 
 
 def undo(
-    node: Node, live: Database, target: Target, texts: Sequence[str], puts_back: bool, file: Path
+    source: BackupSource,
+    live: Database,
+    target: Target,
+    texts: Sequence[str],
+    puts_back: bool,
+    file: Path,
 ) -> None:
     """Print the lost rows, and put them back on request.
 
@@ -39,9 +44,9 @@ def undo(
     """
     live.session.run(sql("rows"))
     after = Target("lsn", format_lsn(target.lsn), lsn=target.lsn)
-    with restored(node, after, live.name, "restore a copy: after") as copy:
+    with restored(source, after, live.name, "restore a copy: after") as copy:
         tables = _save_versions(copy, live, texts)
-    with restored(node, target, live.name, "restore a copy: before") as copy:
+    with restored(source, target, live.name, "restore a copy: before") as copy:
         sources = _load_lost_rows(copy, live, tables)
         if not puts_back:
             live.session.run("CALL pg_temp.compare()")

@@ -7,7 +7,7 @@ single tables instead, and does not change the cluster.
 from operations import checks, patroni, pgbouncer, postgresql, run
 from operations.monitoring import exporters
 from operations.patroni import dynamic_config
-from operations.pgbackrest import place
+from operations.pgbackrest import claim, place
 from operations.postgresql import databases
 from operations.procedures.restore import finish, members, recover, undo
 from operations.procedures.restore.plan import RestorePlan
@@ -52,6 +52,8 @@ def _recover(node: Node, plan: RestorePlan) -> None:
     run.barrier("recover to the target")
     if run.is_member(node) and not plan.is_undo:
         recover.recover_to_target(node=node, plan=plan)
+    if node.name == plan.host and claim.script(node.cluster) and not plan.origin:
+        claim.take_over(node=node, data=plan.source)
 
 
 def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:

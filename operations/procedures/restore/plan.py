@@ -38,6 +38,7 @@ class RestorePlan:
     + repository: the number that pgBackRest's options have for the repository
     + origin: the stanza of the cluster that is cloned, or ""
     + is_other_database: the running cluster has another database system identifier
+    + as_of: the repository is read as it was at this time, or ""
     """
 
     target: str
@@ -50,6 +51,7 @@ class RestorePlan:
     repository: int = 1
     origin: str = ""
     is_other_database: bool = False
+    as_of: str = ""
 
     @property
     def is_undo(self) -> bool:
@@ -58,7 +60,7 @@ class RestorePlan:
     @property
     def replaces_database(self) -> bool:
         """Return whether the archive of this cluster has to switch to the restored database."""
-        return self.is_other_database or bool(self.origin)
+        return self.is_other_database or bool(self.origin or self.as_of)
 
     @property
     def text(self) -> str:

@@ -12,6 +12,7 @@ from facts.patroni import PatroniStatus
 from facts.restorable import Restorable, RestorableBackups
 from facts.restore import RestoreState
 from operations import preflight, run
+from operations.pgbackrest import claim
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.restore.plan import (
     RestorePlan,
@@ -123,18 +124,16 @@ def new_plan(
     cluster: Cluster, target: str, hosts: Mapping[str, RestoreState], source: BackupSource
 ) -> tuple[RestorePlan, list[str]]:
     """Return the plan of a new restore and its summary; or raise ClusterError."""
-    for name, progress in hosts.items():
-        if progress["immovable"]:
-            problem = IMMOVABLE[progress["immovable"]]
-            raise ClusterError(
-                f"{cluster.postgresql.data_dir} on {name} {problem}", RESTORE_BY_HAND
-            )
+    _refuse_immovable(cluster, hosts)
     recovery_target = parse_target(target)
     backups, archive = read_repository(source, recovery_target)
     path = find_path(recovery_target, backups["backups"], archive, backups["now"])
     _refuse_earlier_database(cluster, source, backups)
     is_other = _is_other_database(cluster, backups["system"], hosts)
-    _require_main_repository(cluster, creates_stanza=is_other and not source.config)
+    notes = [
+        *_check_main_repository(cluster, source, is_other),
+        *abandoned(recovery_target, path, archive),
+    ]
     path = skip_tablespaces(path, read_tablespaces(source, path))
     needed_mib = _require_space(cluster, path, hosts)
     directories = [d for progress in hosts.values() for d in progress["directories"].values()]
@@ -150,6 +149,7 @@ def new_plan(
         repository=source.number,
         origin=source.stanza if source.config else "",
         is_other_database=is_other,
+        as_of=source.as_of,
     )
     backup = path.backups[0]
     older = f", or one of {len(path.backups) - 1} older backups" if len(path.backups) > 1 else ""
@@ -165,10 +165,19 @@ def new_plan(
         ("old data", f"kept in {plan.old_data(cluster)} on each of them"),
         ("lost", f"{lost}; only the old data still has it"),
     ]
-    rows += [("note", note) for note in abandoned(recovery_target, path, archive)]
+    rows += [("note", note) for note in notes]
     if plan.is_other_database:
         rows.insert(0, ("replaces", "another database, which is running now"))
     return plan, [f"{plan.title(cluster)} to {recovery_target}", *fields(rows)]
+
+
+def _refuse_immovable(cluster: Cluster, hosts: Mapping[str, RestoreState]) -> None:
+    for name, progress in hosts.items():
+        if progress["immovable"]:
+            problem = IMMOVABLE[progress["immovable"]]
+            raise ClusterError(
+                f"{cluster.postgresql.data_dir} on {name} {problem}", RESTORE_BY_HAND
+            )
 
 
 def _refuse_earlier_database(cluster: Cluster, source: BackupSource, backups: Restorable) -> None:
@@ -182,11 +191,21 @@ def _refuse_earlier_database(cluster: Cluster, source: BackupSource, backups: Re
         )
 
 
-def _require_main_repository(cluster: Cluster, creates_stanza: bool) -> None:
+def _check_main_repository(cluster: Cluster, source: BackupSource, is_other: bool) -> list[str]:
     """Refuse a restore from any repository if the restored database cannot be backed up.
 
-    + creates_stanza: the restore replaces the empty cluster on new hosts, which has none
+    Returns notes for the summary.
+
+    + is_other: the restore replaces the empty cluster on new hosts, which has no stanza
     """
+    creates_stanza = (is_other or source.as_of) and not source.config
+    notes = [f"the bucket is read as it was at {source.as_of}"] if source.as_of else []
+    if (other := claim.of_other(cluster)) and other.hosts:
+        notes.append(f"this cluster takes over the backups from {other.hosts}")
+    if source.as_of and not source.config:
+        notes.append("a damaged stanza there is replaced; the bucket keeps its old versions")
+        if source.number == 1:
+            return notes
     main = own_repository(cluster, MAIN).read(RestorableBackups)
     if main is None or not (main["stanza"] or creates_stanza):
         problem = "has no stanza" if main else "could not be read"
@@ -194,6 +213,7 @@ def _require_main_repository(cluster: Cluster, creates_stanza: bool) -> None:
             f"repository {MAIN} {problem}, and the restored database is backed up there first",
             'See "The repository is lost" in docs/backups.md.',
         )
+    return notes
 
 
 def _is_other_database(cluster: Cluster, system: str, hosts: Mapping[str, RestoreState]) -> bool:

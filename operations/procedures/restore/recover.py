@@ -134,7 +134,7 @@ def promote(node: Node, plan: RestorePlan) -> Commands:
             on=place.name(cluster),
             fresh=True,
             stanza=cluster.stanza,
-            repository=plan.repository,
+            repository=1 if plan.origin else plan.repository,
         )
         if archive is None:
             raise ClusterError(
@@ -142,7 +142,7 @@ def promote(node: Node, plan: RestorePlan) -> Commands:
                 "Repair the repository, then run this again to continue.",
             )
         highest = max(plan.highest, archive.newest_timeline)
-        is_own_latest = plan.target == "latest" and not plan.origin
+        is_own_latest = plan.target == "latest" and not (plan.origin or plan.as_of)
         desired = script_files(node, plan, highest if is_own_latest else plan.timeline, highest)
         changed = files.differing(desired, files.read(desired))
         yield from files.write(changed, "systemctl daemon-reload")
@@ -179,6 +179,7 @@ def script_files(
         port=cluster.postgresql.port,
         backups=plan.backups,
         repository=plan.repository,
+        as_of=plan.as_of,
         # The script passes this as an argument. Only postgresql.conf needs the quotes.
         target=target.recovery_setting.replace("'", ""),
         inclusive=target.inclusive,

@@ -1,6 +1,8 @@
 """The repository to restore from: one of this cluster, or that of a cluster to clone."""
 
+import time
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any, TypeVar
 
 from pyinfra.api import FactBase
@@ -8,7 +10,7 @@ from pyinfra.api import FactBase
 from facts.archive import ArchivedSegment
 from facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from operations import postgresql, run, ssh_trust
-from operations.pgbackrest import place, repositories
+from operations.pgbackrest import claim, place, repositories
 from operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
 from operations.util.reading import read
 from operations.util.screen import step
@@ -16,9 +18,13 @@ from operations.util.wait import within
 from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.procedures.restore.accidents import parse_moment
 from pgha.procedures.restore.pitr import Archive, RecoveryPath, could_reach
 from pgha.procedures.restore.targets import Target
+from pgha.settings.backups import DirectSource
 from pgha.settings.repositories import MAIN
+from pgha.settings.stores import Bucket, Store
+from pgha.tasks import option
 
 T = TypeVar("T")
 ARCHIVE_SECONDS = 90.0  # PostgreSQL retries failed archiving after a minute
@@ -31,6 +37,7 @@ class BackupSource:
     + host: the host that runs pgBackRest to read it
     + number: the number that pgBackRest's options have for it there
     + config: pgBackRest's configuration for the repository of a cluster that is cloned, or ""
+    + as_of: the time whose versions of the files are read, or "" for the present ones
     """
 
     name: str
@@ -38,29 +45,56 @@ class BackupSource:
     stanza: str
     number: int = 1
     config: str = ""
+    as_of: str = ""
+
+    @property
+    def variables(self) -> list[str]:
+        """Return the environment with which pgha-restore-test reads this repository."""
+        as_of = [f"PGBACKREST_REPO_TARGET_TIME={self.as_of}"] if self.as_of else []
+        return [f"PGBACKREST_REPO={self.number}"] * (self.number != 1) + as_of
 
     @property
     def command(self) -> str:
         """Return pgBackRest's command line for this repository, for use in a hint."""
         config = f"--config={self.config} " if self.config else ""
+        config += f"--repo-target-time='{self.as_of}' " if self.as_of else ""
         return f"sudo -u postgres pgbackrest {config}--stanza={self.stanza} --repo={self.number}"
 
     def read(self, fact: type[FactBase[T]], **arguments: Any) -> T:
         return read(
             fact, self.host, stanza=self.stanza, repository=self.number, config=self.config,
-            **arguments,
+            as_of=self.as_of, **arguments,
         )  # fmt: skip
 
 
 def selected_repository(cluster: Cluster) -> BackupSource:
     """Return the repository of `--data repository=`, or the main one."""
-    return own_repository(cluster, run.options().repository or MAIN)
+    return own_repository(cluster, run.options().repository, run.options().as_of)
 
 
-def own_repository(cluster: Cluster, name: str) -> BackupSource:
+def own_repository(cluster: Cluster, name: str | None, as_of: str | None = None) -> BackupSource:
     """Return a repository of this cluster; raises ClusterError if there is none of that name."""
-    number = repositories.find_number(cluster, name)
-    return BackupSource(f"repository {name}", place.name(cluster), cluster.stanza, number)
+    number = repositories.find_number(cluster, name or MAIN)
+    repository = repositories.by_number(cluster)[number]
+    return BackupSource(
+        f"repository {repository.name}", place.name(cluster), cluster.stanza, number,
+        as_of=target_time(repository, as_of),
+    )  # fmt: skip
+
+
+def target_time(store: Store | None, as_of: str | None) -> str:
+    """Return the user's time as pgBackRest's repo-target-time, or "" without one."""
+    if not as_of:
+        return ""
+    if not isinstance(store, Bucket):
+        raise ClusterError(
+            f"cannot use {option('as_of')}: this repository is not a bucket",
+            "Only buckets keep versions of their files. Select one, or leave this option out.",
+        )
+    moment = parse_moment(as_of, time.time())
+    if moment > time.time():
+        raise ClusterError(f"{as_of} is in the future", "Use a time before the files were deleted.")
+    return f"{datetime.fromtimestamp(moment, UTC):%F %T}+00"
 
 
 def clone_source(node: Node) -> BackupSource:
@@ -68,9 +102,20 @@ def clone_source(node: Node) -> BackupSource:
     source, member = node.cluster.clone.source, reading_host(node.cluster)
     if source is None:
         raise ClusterError("clone_source is not set", 'See "Clone a cluster" in docs/clone.md.')
-    repository = BackupSource(source.label, member.name, source.stanza, config=SOURCE_CONFIG)
+    claim.refuse_other(node.cluster)
+    store = source.store if isinstance(source, DirectSource) else None
+    repository = BackupSource(
+        source.label, member.name, source.stanza, source.repository, SOURCE_CONFIG,
+        target_time(store, run.options().as_of),
+    )  # fmt: skip
     content = repository.read(RestorableBackups)
     if not (content and content["backups"]):
+        if store:
+            raise ClusterError(
+                f"{member.name} could not read backups of {repository.name}",
+                f"Deploy this cluster with clone_source. `{repository.command} info` there shows"
+                " the reason.",
+            )
         keys = ssh_trust.read_keys_of(member.name, node.platform)
         key = (keys and keys["public_key"]) or "<deploy this cluster first to create the key>"
         raise ClusterError(
@@ -103,14 +148,21 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
             f"pgBackRest on {source.host} could not read the repository",
             f"Run `{source.command} info` there to see why.",
         )
+    if source.as_of and not backups["backups"]:
+        raise ClusterError(
+            f"{source.name} has no backups as of {source.as_of}",
+            "Use a time before they were deleted. The bucket must have kept versions since then.",
+        )
     return backups, archive
 
 
-def archive_now(node: Node) -> list[str]:
+def archive_now(node: Node, source: BackupSource) -> list[str]:
     """Let the primary archive its current segment; return a warning if that has failed."""
+    if source.as_of:
+        return []
     with step("archive the newest WAL"):
         segment = postgresql.switch_wal(node)
-        arguments = {"stanza": node.cluster.stanza, "segment": segment}
+        arguments = {"stanza": node.cluster.stanza, "segment": segment, "repository": source.number}
         if segment and within(
             lambda: read(ArchivedSegment, node.name, True, **arguments), ARCHIVE_SECONDS
         ):

@@ -1,4 +1,4 @@
-"""Restore tables to a point in time from a temporary copy, made on the repository host."""
+"""Restore tables to a point in time from a temporary copy."""
 
 import re
 from dataclasses import dataclass
@@ -12,7 +12,12 @@ from operations import Commands, operation, run
 from operations.pgbackrest.repositories import KEEP_RESERVE
 from operations.pgbackrest.restore_test import RESTORE_TEST
 from operations.procedures.restore.plan import stamp
-from operations.procedures.restore.source import abandoned, own_repository, read_repository
+from operations.procedures.restore.source import (
+    BackupSource,
+    abandoned,
+    read_repository,
+    selected_repository,
+)
 from operations.util import units
 from operations.util.errors import report_errors
 from operations.util.reading import read
@@ -23,7 +28,6 @@ from pgha.procedures.restore.pitr import find_path
 from pgha.procedures.restore.targets import TARGET_HINT, Target, parse_target
 from pgha.procedures.upgrade.major import at_version
 from pgha.secrets import Secrets
-from pgha.settings.repositories import MAIN
 from pgha.tasks import option
 from pgha.text import fields
 from pgha.tls import CA_FILE
@@ -47,6 +51,7 @@ class Recovery:
     + size: of the largest backup's database, in bytes
     + notes: what the copy does not include
     + earlier: for a target before a major upgrade, the version and the number of that database
+    + variables: the environment that selects the repository
     """
 
     settings: str
@@ -54,6 +59,7 @@ class Recovery:
     size: int
     notes: tuple[str, ...] = ()
     earlier: tuple[int, int] | None = None
+    variables: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -62,7 +68,7 @@ class TableRestore:
 
     + tables: with or without their schema; empty for the whole database
     + schema: the new schema of the live database that the tables are loaded into
-    + file: the dump on the repository host
+    + file: the dump, on the host that restores the copy
     """
 
     target: str
@@ -74,9 +80,9 @@ class TableRestore:
     load: bool
 
 
-def recovery_to(cluster: Cluster, target: Target) -> Recovery:
+def recovery_to(source: BackupSource, target: Target) -> Recovery:
     """Return the recovery to a target; raises ClusterError if no backup leads there."""
-    backups, archive = read_repository(own_repository(cluster, MAIN), target)
+    backups, archive = read_repository(source, target)
     path = find_path(target, backups["backups"], archive, backups["now"])
     number = backups["database"]
     timeline = "current" if target.kind == "backup" else "latest"
@@ -87,6 +93,7 @@ def recovery_to(cluster: Cluster, target: Target) -> Recovery:
         size=max(backup.size for backup in path.backups),
         notes=tuple(abandoned(target, path, archive)),
         earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
+        variables=tuple(source.variables),
     )
 
 
@@ -104,11 +111,6 @@ def request_of_run(cluster: Cluster) -> TableRestore:
     load = options.load is not None
     if not options.target:
         raise ClusterError("no recovery target", TARGET_HINT)
-    if options.repository not in (None, MAIN):
-        raise ClusterError(
-            f"tables can only be restored from repository {MAIN}",
-            "Leave repository= out. Only a whole cluster can be restored from any repository.",
-        )
     _require_names(database, tables)
     if load:
         _require_loadable(cluster, database, tables)
@@ -117,7 +119,7 @@ def request_of_run(cluster: Cluster) -> TableRestore:
         target=options.target,
         database=database,
         tables=tables,
-        recovery=recovery_to(cluster, parse_target(options.target)),
+        recovery=recovery_to(selected_repository(cluster), parse_target(options.target)),
         schema=f"restored_{now}",
         file=f"{cluster.pgbackrest.restore_test_path}/dumps/{database}-{now}.dump",
         load=load,
@@ -173,6 +175,7 @@ def dump(node: Node, request: TableRestore) -> Commands:
     start = StringCommand(
         f"systemctl reset-failed {UNIT} 2>/dev/null; systemd-run --quiet --no-block --unit", UNIT,
         "--uid postgres --gid postgres --nice 19", *_earlier_programs(node, request),
+        *(QuoteString(f"--setenv={each}") for each in request.recovery.variables),
         f"--property ExecStopPost='{RESTORE_TEST} clean'", KEEP_RESERVE,
         QuoteString(node.cluster.pgbackrest.restore_test_path), RESTORE_TEST, "dump",
         *map(QuoteString, arguments),

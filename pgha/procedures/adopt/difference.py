@@ -148,7 +148,7 @@ def _old_backups(cluster: Cluster, hosts: Mapping[str, OldHost]) -> Iterator[str
     for name in (each.name for each in cluster.backup_hosts if hosts[each.name]["stanzas"]):
         yield (
             f"The backups of {_names(hosts[name]['stanzas'])} stay, but {name} loses"
-            f" their configuration. New ones go to {cluster.pgbackrest.repository_path}."
+            f" their configuration. New ones go to {cluster.pgbackrest.location}."
         )
         if cluster.pgbackrest.transport == "ssh":
             yield "SSH logins of postgres from and to that host can only run pgBackRest."

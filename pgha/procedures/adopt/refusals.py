@@ -172,7 +172,8 @@ def _require_own_repository(cluster: Cluster, name: str, old: OldHost, server: O
                 " section from pgBackRest's configuration.",
             )
     # An adoption that was undone has left the cluster's own stanza.
-    if others := {*old["archives"]} - ({cluster.stanza} if old["flags"] else set()):
+    others = {*old["archives"]} - ({cluster.stanza} if old["flags"] else set())
+    if others and not cluster.pgbackrest.bucket:
         raise ClusterError(
             f"{path} on {name} has your old backups of {', '.join(sorted(others))}",
             f'Add this to group_data/all.py: pgbackrest_repository_path = "{beside_backups(path)}"',

@@ -1,3 +1,3 @@
 facts: {FilesAndUnits: {paths: none, but: {/etc/pgha/pgbackrest-source.conf: changed, /etc/pgha/source_known_hosts: changed}}}
 commands:
-- rm -f /etc/pgha/pgbackrest-source.conf /etc/pgha/source_known_hosts
+- rm -rf /etc/pgha/pgbackrest-source.conf /etc/pgha/source_known_hosts

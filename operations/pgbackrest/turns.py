@@ -1,0 +1,31 @@
+"""Without a repository host, the members take turns at the scheduled backups and checks."""
+
+import shlex
+
+from operations.util import files
+from operations.util.files import File
+from pgha.cluster import Cluster, Node
+from pgha.secrets import Secrets
+from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+
+SCRIPT, UNIT_FILE = "/usr/local/sbin/pgha-turn", "/etc/systemd/system/pgha-turn@.service"
+
+
+def unit(cluster: Cluster, timer: str) -> str:
+    """Return the unit that a timer starts instead of its own service, or ""."""
+    job = timer.removesuffix(".timer")
+    return "" if cluster.has_repository_host else f"pgha-turn@{job}.service"
+
+
+def desired_files(node: Node, secrets: Secrets) -> list[File]:
+    script = files.render(
+        "pgbackrest/pgha-turn.j2",
+        cluster=node.cluster,
+        user=secrets.etcd_patroni_user,
+        password=shlex.quote(secrets.etcd_patroni),
+        ca_file=CA_FILE,
+        identity=ServiceIdentity("postgres", node.name),
+        patroni=f"{PATRONI_CURL} {node.cluster.rest_url(node.host)}",
+    )
+    service = files.render("pgbackrest/turn.service.j2", script=SCRIPT)
+    return [File(SCRIPT, script, mode="700"), File(UNIT_FILE, service)]
