@@ -5,9 +5,9 @@ PYTHON ?= python3
 BIN := .venv/bin
 
 .PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
-    test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
+    test-bucket test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
-    bench bench-accidents bench-failover bench-backup bench-upgrade reference screenshots recording clean lock
+    bench bench-accidents bench-failover bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
 # rockylinux:9.
@@ -88,6 +88,10 @@ test-backup: export PGHA_SCALE = 75
 test-backup: .venv/ready  ## run all tests of backups and restores on 1.1 GB of data (over an hour)
 	$(call on_containers,-m e2e $(BACKUP_TESTS))
 
+test-bucket: export PGHA_TESTBED = pgha-test
+test-bucket: .venv/ready  ## back up to MinIO, SeaweedFS and Azurite (needs micromamba and npm)
+	$(call on_containers,--exitfirst -rP tests/e2e/bucket)
+
 test-alerts: export PGHA_TESTBED = pgha-test
 test-alerts: .venv/ready  ## inject the fault of each alert, and see it arrive (an hour and a half)
 	$(call on_containers,-m e2e $(ALERT_TESTS))
@@ -165,6 +169,10 @@ bench-failover: .venv/ready  ## measure failovers, 20 of each kind, for docs/fai
 
 bench-backup: .venv/ready  ## measure backups and restores, and write docs/figures/backups.md
 	$(BIN)/python -m tests.bench.backup
+
+bench-bucket: export PGHA_TESTBED = pgha-bench
+bench-bucket: .venv/ready  ## measure backups, restores and archiving with a bucket, for docs/bucket.md
+	$(BIN)/python -m tests.bench.bucket
 
 bench-accidents: export PGHA_TESTBED = pgha-bench
 bench-accidents: .venv/ready  ## measure the search in 1 and 10 GB of WAL, for docs/restore.md

@@ -1,0 +1,1 @@
+"""Clusters without a repository host: `make test-bucket`."""
