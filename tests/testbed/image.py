@@ -4,6 +4,7 @@ import hashlib
 import os
 import shutil
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from tests.testbed.engine import apt_install, can_install, docker, run_visibly, say
@@ -14,6 +15,7 @@ FOLDER = Path(__file__).resolve().parent
 EL, PGDG, EXPERIMENTAL = FOLDER / "el", FOLDER / "pgdg", FOLDER / "experimental"
 HOST_IMAGE, DEBIAN_IMAGE, EL_IMAGE, PGDG_IMAGE = "pgha-host", "pgha-base", "pgha-el", "pgha-pgdg"
 EXPERIMENTAL_IMAGE, SNAPSHOT_IMAGE = "pgha-experimental", "pgha-snapshot"
+PG15, PG15_IMAGE = FOLDER / "pg15", "pgha-pg15"
 LABEL = "pgha.inputs"
 # By base, the release that this machine can build with mmdebstrap.
 DEBIAN_RELEASES = {"debian13": "trixie", "debian13-pg17": "trixie", "forky": "forky"}
@@ -49,6 +51,8 @@ def _base_image(system: System) -> str:
         return _ensure_emulated_el(system.base.removeprefix("el"))
     if system.base == "forky-pg19":
         return _ensure_experimental()
+    if system.base == "debian13-pg15":
+        return _ensure_pg15(_base_image(replace(system, base="debian13")))
     release = DEBIAN_RELEASES.get(system.base)
     base = _ensure_debian(release) if release else system.base
     return _ensure_pgdg_mirror(base) if system.mirror else base
@@ -66,6 +70,13 @@ def _ensure_experimental() -> str:
     image = f"{EXPERIMENTAL_IMAGE}:forky"
     arguments = {"BASE": _ensure_debian("forky")}
     _ensure_built(image, EXPERIMENTAL, [EXPERIMENTAL / "Dockerfile"], arguments)
+    return image
+
+
+def _ensure_pg15(debian: str) -> str:
+    """Return the image of Debian 13 that can also install PostgreSQL 15."""
+    image = f"{PG15_IMAGE}:trixie"
+    _ensure_built(image, PG15, [PG15 / "Dockerfile"], {"BASE": debian})
     return image
 
 
@@ -156,7 +167,7 @@ def remove_images() -> list[str]:
         "images", "--filter", f"label={LABEL}", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}"
     )
     ours = {HOST_IMAGE, DEBIAN_IMAGE, EL_IMAGE, PGDG_IMAGE, EXPERIMENTAL_IMAGE, SNAPSHOT_IMAGE}
-    ours.add("<none>")
+    ours |= {PG15_IMAGE, "<none>"}
     images = [line.split() for line in output.splitlines() if line.split(":")[0] in ours]
     if images:
         # Docker lists the newest images first, so derived images are removed before their base.

@@ -6,7 +6,7 @@ from a mirror in their image if this machine has the packages for it, otherwise 
 
 import json
 import platform
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from urllib.request import urlopen
 
@@ -75,6 +75,8 @@ def choose(base: str) -> System:
                 return System(base, "pgdg", 18)
             say("PGDG's repository does not respond, so the hosts get Debian's own PostgreSQL")
             return System(base, "distribution", 17)
+        case "debian13-pg15":
+            return replace(choose("debian13"), base=base, postgresql_version=15)
         case "debian13-pg17":
             return System(base, "distribution", 17)
         case "forky" | "debian:forky":
