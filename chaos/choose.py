@@ -61,4 +61,6 @@ def all_hosts_in_any_order(target: Target, random: Random) -> list[str]:
 
 
 def _replicas(target: Target) -> list[str]:
-    return sorted(set(target.names("postgres")) - {target.primary()})
+    return sorted(
+        {member.name for member in target.cluster.promotable_members} - {target.primary()}
+    )

@@ -101,6 +101,7 @@ class Target:
         primary = _primary(members)
         if members.keys() != set(self.names("postgres")) or not primary:
             return f"members: {', '.join(members) or 'none'}; primary: {primary or 'none'}"
+        members = {n: each for n, each in members.items() if not self.cluster.host(n).delay_seconds}
         for name, member in members.items():
             if name != primary and member["state"] != "streaming":
                 return f"{name} is {member['state']}"
@@ -118,7 +119,11 @@ class Target:
         """
         if problem := self.replication_problem():
             return problem
-        replicas = [member for member in self.members().values() if member["role"] != "leader"]
+        replicas = [
+            member
+            for member in self.members().values()
+            if member["role"] != "leader" and not member.get("tags", {}).get("nosync")
+        ]
         if len({member["role"] for member in replicas}) > 1:
             # A replica streams before Patroni adds it to the synchronous standbys, which alone may
             # become the primary.

@@ -10,6 +10,7 @@ from typing_extensions import override
 from facts import DOWN, Fact
 from facts.as_owner import AS_OWNER
 from facts.files import in_past
+from pgha.hosts import DELAYED, REPORTS
 from pgha.safety import PatroniMember, lowers
 from pgha.systems.extensions import only_adds_statements
 from pgha.tls import PATRONI_CURL
@@ -81,9 +82,16 @@ def _members(answer: dict[str, Any]) -> list[PatroniMember]:
             lag=_number(member.get("lag")),
             pending_restart=bool(member.get("pending_restart")) and not _awaits_statements(member),
             address=member.get("host", ""),
+            purpose=_purpose(member),
         )
         for member in answer["members"]
     ]
+
+
+def _purpose(member: dict[str, Any]) -> str:
+    """Return the purpose that pgha/postgres/member_config.py has expressed in tags."""
+    tags = member.get("tags", {})
+    return DELAYED if tags.get("nostream") else REPORTS if tags.get("nofailover") else ""
 
 
 def _reasons(member: dict[str, Any]) -> dict[str, dict[str, str]]:
@@ -147,7 +155,8 @@ def _status(name: str, answer: dict[str, Any], written: int) -> PatroniMember:
         if lowers(parameter, values["old_value"], values["new_value"])
     }
     state = answer.get("state", "unreachable")
-    received = _lsn(answer, "received_location")
+    is_delayed = _purpose(answer) == DELAYED
+    received = _lsn(answer, "replayed_location" if is_delayed else "received_location")
     return PatroniMember(
         name=name,
         role="leader" if is_leader else role,
@@ -161,6 +170,8 @@ def _status(name: str, answer: dict[str, Any], written: int) -> PatroniMember:
         replayed=_lsn(answer, "replayed_location") or None,
         reasons=tuple(reasons),
         is_paused=bool(answer.get("pause")),
+        purpose=_purpose(answer),
+        is_preferred=answer.get("tags", {}).get("failover_priority", 1) > 1,
     )
 
 

@@ -292,3 +292,13 @@ class ReplicationLogin(Fact[bool]):
     @override
     def process(self, output: list[str]) -> bool:
         return output[-1] == "yes"
+
+
+class ReplayIsOverdue(Query[bool | None]):
+    """Return whether a delayed replica is further behind than its delay explains, or has no WAL."""
+
+    query = """
+SELECT to_json(NOT EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay')
+    AND coalesce(pg_last_xact_replay_timestamp(), pg_postmaster_start_time())
+        < now() - current_setting('recovery_min_apply_delay')::interval - interval '15 min')
+"""

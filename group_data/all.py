@@ -23,6 +23,9 @@ cluster_early_failover = True
 #   relaxed  Use it for slow or distant networks.
 cluster_timing = "fast"
 
+# Members with this "zone" in the inventory are promoted first, if they have all commits.
+cluster_primary_zone = None
+
 # The cluster in this folder is the second site of this one. See "Add a second site" in
 # docs/sites.md.
 cluster_standby = ""
@@ -100,6 +103,9 @@ postgresql_packages = []
 # --- HAProxy -----------------------------------------------------------------------------------
 haproxy_rw_port = 5000                      # This port leads to the primary.
 haproxy_ro_port = 5001                      # This port leads to the replicas.
+haproxy_reports_port = 5002                 # This port leads to the replicas for reports, if any.
+haproxy_delayed_port = 5003                 # This port leads to the delayed replicas, if any.
+haproxy_health_port = None                  # A load balancer checks this port over HTTP.
 haproxy_stats_port = 7000                   # HAProxy serves its statistics here, on 127.0.0.1.
 haproxy_virtual_ip = None                   # This address moves between the HAProxy hosts.
 haproxy_max_connections = 4000              # Each port of a host accepts this many sessions.

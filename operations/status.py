@@ -140,7 +140,7 @@ def _lines(node: Node, reported: Sequence[PatroniMember], findings: Sequence[Fin
 
 def what_is_missing(cluster: Cluster) -> list[str]:
     """Return what a cluster with a single database host cannot do."""
-    member, *others = cluster.postgres_members
+    member, *others = cluster.promotable_members
     if others:
         return []
     rows = [
@@ -209,7 +209,7 @@ def _members(
         member = members.get(name)
         role = timeline = lag = ""
         if member and member.state != "unreachable":
-            role = member.role.replace("_", " ").title()
+            role = (member.purpose or member.role).replace("_", " ").title()
             timeline = str(member.timeline or "unknown")
             lag = "unknown" if member.lag is None else format_size(member.lag)
             lag = "" if role == "Leader" else lag
@@ -217,7 +217,9 @@ def _members(
         if state_ == "unreachable" and name in kept:
             role, state_ = "Way Back", "stopped"
         rows.append((name, cluster.host(name).address, role, state_, timeline, lag))
-    lines = table(rows)
+    zones = ["Zone", *(member.zone for member in cluster.postgres_members)]
+    with_zones = [(*row, zone) for row, zone in zip(rows, zones, strict=True)]
+    lines = table(with_zones if any(zones[1:]) else rows)
     if pending := [member.name for member in members.values() if member.pending_restart]:
         lines += ["", f"Pending: the next deploy restarts PostgreSQL on {', '.join(pending)}"]
     return lines
@@ -247,6 +249,7 @@ def _endpoints(cluster: Cluster) -> list[str]:
             (cluster.haproxy.ro_port, cluster.app.database, "reads (replicas)"),
             (cluster.pgbouncer.port, cluster.app.database, "pooled writes"),
             (cluster.pgbouncer.port, cluster.app.database + READS, "pooled reads"),
+            *((port, cluster.app.database, name) for name, port in cluster.dedicated_ports.items()),
         )
     ]
     return [

@@ -7,7 +7,7 @@ and the health checks are derived from them.
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from pgha.hosts import FirewallRule, Host, cidrs, unique
+from pgha.hosts import DELAYED, REPORTS, FirewallRule, Host, cidrs, unique
 from pgha.metrics import PORTS, PROMETHEUS_PORT, PURPOSES
 from pgha.settings import Settings
 from pgha.settings.databases import Database
@@ -36,7 +36,7 @@ class App(NamedTuple):
 class Cluster(Settings):
     """The hosts and settings of a cluster; `validation.build_cluster` creates and validates it.
 
-    + hardware: of the smallest database host; None until preflight has read it
+    + hardware: of the smallest promotable member; None until preflight has read it
     + has_pgbouncer_exporter: in the hosts' release, which preflight reads
     + other, other_ca: the other site and the certificates of its CA, if there is one
     """
@@ -66,6 +66,17 @@ class Cluster(Settings):
     @property
     def postgres_members(self) -> tuple[Host, ...]:
         return self.group("postgres")
+
+    @property
+    def promotable_members(self) -> tuple[Host, ...]:
+        """Return the members that confirm commits, and can be the primary."""
+        return tuple(member for member in self.postgres_members if not member.is_dedicated)
+
+    @property
+    def preferred_members(self) -> tuple[Host, ...]:
+        """Return the promotable members in `cluster_primary_zone`; none without that setting."""
+        zone = self.general.primary_zone
+        return tuple(member for member in self.promotable_members if zone and member.zone == zone)
 
     @property
     def haproxy_hosts(self) -> tuple[Host, ...]:
@@ -101,7 +112,15 @@ class Cluster(Settings):
     @property
     def has_gate(self) -> bool:
         """Return whether commits wait for replicas, so that a promotion must not lose any."""
-        return self.general.durability != "async" and len(self.postgres_members) > 1
+        return self.general.durability != "async" and len(self.promotable_members) > 1
+
+    @property
+    def confirmations(self) -> int:
+        """Return how many replicas confirm each commit.
+
+        With this number, one member has every acknowledged commit after the loss of a minority.
+        """
+        return max(1, (len(self.promotable_members) - 1) // 2) if self.has_gate else 0
 
     @property
     def stanza(self) -> str:
@@ -208,6 +227,12 @@ class Cluster(Settings):
         addresses = tuple(proxy.address for proxy in self.haproxy_hosts)
         return (*addresses, virtual_ip) if virtual_ip else addresses
 
+    @property
+    def dedicated_ports(self) -> dict[str, int]:
+        """Return HAProxy's port for each purpose that a replica has."""
+        ports = {REPORTS: self.haproxy.reports_port, DELAYED: self.haproxy.delayed_port}
+        return {host.purpose: ports[host.purpose] for host in self.hosts if host.is_dedicated}
+
     def vrrp_peers(self, host: Host) -> tuple[str, ...]:
         """Return the addresses of the hosts that `host` shares the virtual IP with."""
         if not (host.is_haproxy and self.haproxy.virtual_ip):
@@ -288,6 +313,8 @@ class Cluster(Settings):
                 FirewallRule(self.haproxy.ro_port, "reads", clients),
                 FirewallRule(self.pgbouncer.port, "pooled writes", clients),
             ]
+            optional = {**self.dedicated_ports, "health checks": self.haproxy.health_port}
+            rules += [FirewallRule(port, name, clients) for name, port in optional.items() if port]
         rules += [
             FirewallRule(port, PURPOSES[name], monitors)
             for name, port in self.exporters(host).items()
@@ -317,6 +344,7 @@ class Node:
     + keeps_time: whether its clock is synchronized without chrony
     + has_ordinary_postgres: the user postgres existed, and its uid is not that of a system user
     + ssh_port: the port of sshd there. This machine may connect to another one that is forwarded.
+    + hardware: of a dedicated replica, whose parameters follow its own
     """
 
     cluster: Cluster
@@ -328,6 +356,7 @@ class Node:
     keeps_time: bool = False
     has_ordinary_postgres: bool = False
     ssh_port: int = SSH_PORT
+    hardware: Hardware | None = None
 
     @property
     def name(self) -> str:

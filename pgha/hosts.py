@@ -5,13 +5,29 @@ from dataclasses import dataclass
 
 REQUIRED_GROUPS = ("etcd", "postgres", "haproxy")
 GROUPS = (*REQUIRED_GROUPS, "pgbackrest", "monitoring")
+REPORTS, DELAYED = "reports", "delayed"
 
 
 @dataclass(frozen=True)
 class Host:
+    """A host of the inventory.
+
+    + zone: hosts that can fail together have the same one; "" if unknown
+    + purpose: REPORTS or DELAYED for a dedicated replica, otherwise ""
+    + delay_seconds: how long a delayed replica waits before it replays a commit
+    """
+
     name: str
     address: str
     groups: frozenset[str]
+    zone: str = ""
+    purpose: str = ""
+    delay_seconds: int = 0
+
+    @property
+    def is_dedicated(self) -> bool:
+        """Whether this is a replica that is never promoted, and that no commit waits for."""
+        return bool(self.purpose)
 
     @property
     def is_postgres(self) -> bool:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from pgha.errors import ClusterError, NotReady
+from pgha.hosts import DELAYED
 from pgha.tasks import command
 
 # --- etcd -------------------------------------------------------------------------------------
@@ -122,6 +123,8 @@ class PatroniMember:
     + lowers: the restart lowers a parameter that no standby may have lower than the primary, such
       as max_connections
     + only_lowers: the restart changes nothing else
+    + purpose: as of a Host, but from its tags
+    + is_preferred: it is in the zone that the primary prefers
     """
 
     name: str
@@ -137,6 +140,12 @@ class PatroniMember:
     reasons: tuple[str, ...] = ()
     is_paused: bool = False
     awaits_statements: bool = False
+    purpose: str = ""
+    is_preferred: bool = False
+
+    @property
+    def is_delayed(self) -> bool:
+        return self.purpose == DELAYED
 
     @property
     def is_leader(self) -> bool:
@@ -151,12 +160,27 @@ class PatroniMember:
     def is_healthy(self) -> bool:
         if self.role == "standby_leader":  # whether it reaches the other site is another question
             return self.state in ("running", "streaming", "in archive recovery")
+        if self.is_delayed and not self.is_leader:
+            return self.state == "in archive recovery"
         return self.state == ("running" if self.is_leader else "streaming")
 
 
 def leader(members: Sequence[PatroniMember]) -> PatroniMember | None:
     """Return the primary if it is running."""
     return next((m for m in members if m.is_leader and m.is_healthy), None)
+
+
+def promotable(members: Sequence[PatroniMember]) -> list[PatroniMember]:
+    """Return the members without the dedicated replicas."""
+    return [member for member in members if member.is_leader or not member.purpose]
+
+
+def _refuse_dedicated(members: Sequence[PatroniMember], candidate: str | None) -> None:
+    if any(member.name == candidate and member.purpose for member in members):
+        raise ClusterError(
+            f"{candidate} is a dedicated replica, which is never promoted",
+            "Choose another member, or remove its replica_for or replica_delay and deploy.",
+        )
 
 
 def next_restart(
@@ -183,7 +207,7 @@ def next_restart(
             f"Repair {unhealthy[0]} first, then run this again. `patronictl list` shows its state.",
         )
     if target.is_leader:
-        in_place = target.lowers or len(members) == 1
+        in_place = target.lowers or len(promotable(members)) == 1
         return ("restart" if in_place else "switchover"), target
     primary = leader(members)
     if target.only_lowers and primary and primary.lowers:
@@ -198,15 +222,18 @@ def next_restart(
 def switchover_candidate(members: Sequence[PatroniMember]) -> PatroniMember:
     """Return the healthy replica with the least lag; raises ClusterError if there is none.
 
-    Synchronous replicas come first: while there are any, Patroni promotes no other.
+    Synchronous replicas come first: while there are any, Patroni promotes no other. Among them,
+    those in the preferred zone come first.
     """
-    replicas = [m for m in members if not m.is_leader and m.is_healthy and m.lag is not None]
+    replicas = [
+        m for m in promotable(members) if not m.is_leader and m.is_healthy and m.lag is not None
+    ]
     if not replicas:
         raise ClusterError(
             "no replica can take over",
             "Wait until one is streaming. `patronictl list` shows the state of all members.",
         )
-    return min(replicas, key=lambda m: (not m.is_synchronous, m.lag or 0))
+    return min(replicas, key=lambda m: (not m.is_synchronous, not m.is_preferred, m.lag or 0))
 
 
 def plan_switchover(
@@ -221,7 +248,8 @@ def plan_switchover(
     + max_lag_mib: the lag that the new primary may have; writes wait until it has caught up
     """
     hint = "See `patronictl list`. `patronictl switchover` skips these checks."
-    old = leader(members)
+    _refuse_dedicated(members, candidate)
+    old, members = leader(members), promotable(members)
     if old is None:
         raise ClusterError("cannot switch over: no primary is running", hint)
     if unhealthy := [m.name for m in members if not m.is_healthy]:
@@ -247,6 +275,7 @@ def plan_switchover(
 
 def without_copy(members: Sequence[PatroniMember], stopping: str, durability: str) -> str:
     """Return a warning if a single member is left while a healthy one stops, or else ""."""
+    members = promotable(members)
     healthy = [member.name for member in members if member.is_healthy]
     if stopping not in healthy or len(healthy) > 2 or len(members) == 1:
         return ""
@@ -264,7 +293,8 @@ def plan_failover(members: Sequence[PatroniMember], candidate: str | None) -> Pa
             f"cannot fail over: {primary.name} is the primary",
             f"To move the primary without a loss, run {command('switchover')}.",
         )
-    running = [member for member in members if member.replayed is not None]
+    _refuse_dedicated(members, candidate)
+    running = [member for member in promotable(members) if member.replayed is not None]
     if not (chosen := [member for member in running if candidate in (None, member.name)]):
         names = ", ".join(member.name for member in running)
         raise ClusterError(

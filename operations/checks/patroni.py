@@ -11,7 +11,7 @@ from operations.checks.result import CheckResult, result
 from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
 from pgha.procedures.upgrade.major import MajorPlan
-from pgha.safety import PatroniMember, leader
+from pgha.safety import PatroniMember, leader, promotable
 from pgha.secrets import Secrets
 from pgha.tasks import command
 from pgha.wal import format_size
@@ -83,7 +83,7 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     primary = leader(members)
     for member in members:
         problems += _member_problems(member, primary, cluster.verify.max_lag_mib)
-    replicas = [member for member in members if not member.is_leader]
+    replicas = [member for member in promotable(members) if not member.is_leader]
     synchronous = [member.name for member in replicas if member.is_synchronous]
     follows = primary is not None and primary.role == "standby_leader"
     if replicas and not (synchronous or follows) and cluster.general.durability != "async":
@@ -91,9 +91,12 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     lag = format_size(max((member.lag or 0 for member in replicas), default=0))
     title = "standby leader" if follows else "primary"
     evidence = f"{title} {primary.name} on timeline {primary.timeline}, " if primary else ""
-    evidence += f"{len(replicas)} of {len(answers) - 1} replicas streaming, lag {lag}"
+    expected = len(cluster.promotable_members) - 1
+    evidence += f"{len(replicas)} of {expected} replicas streaming, lag {lag}"
     if synchronous:
         evidence += f", synchronous: {', '.join(synchronous)}"
+    if dedicated := [member.name for member in members if member.purpose]:
+        evidence += f", dedicated: {', '.join(dedicated)}"
     if view["paused"] and not problems:
         return CheckResult(
             "warning",
@@ -127,7 +130,7 @@ def answering_members(cluster: Cluster, views: Views) -> list[PatroniMember]:
 
 
 def healthy_replicas(members: Sequence[PatroniMember]) -> list[str]:
-    return [m.name for m in members if m.is_healthy and not m.is_leader]
+    return [m.name for m in promotable(members) if m.is_healthy and not m.is_leader]
 
 
 def _member_problems(
@@ -136,6 +139,8 @@ def _member_problems(
     problems = []
     if not member.is_healthy:
         problems.append(f"{member.name} is {member.state}")
+    elif member.is_delayed:
+        pass  # the check "delay" judges its position
     elif primary and member.timeline != primary.timeline:
         problems.append(f"{member.name} is on timeline {member.timeline}, not {primary.timeline}")
     elif not member.is_leader and (member.lag is None or member.lag > max_lag_mib << 20):

@@ -8,6 +8,7 @@ from operations.checks.result import NOTHING, CheckResult, result
 from operations.haproxy import connect
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
+from pgha.hosts import REPORTS
 from pgha.safety import PatroniMember, leader
 from pgha.secrets import Secrets
 
@@ -80,7 +81,7 @@ def reads(
     Each HAProxy host has its own result.
     Do: See "A replica does not stream" in docs/failover.md.
     """
-    if len(cluster.postgres_members) == 1:
+    if len(cluster.promotable_members) == 1:
         return CheckResult("skipped", "a single database host has no replica")
     replicas = healthy_replicas(members)
     problems = [] if replicas else ["no replica is streaming"]
@@ -100,6 +101,26 @@ def reads(
         problems.append(f"{', '.join(missing)} answered none of {len(sessions)} connections")
     evidence = f"{port} leads to {', '.join(replicas)}, and rejects writes"
     return result(evidence, problems, _hint(cluster, port))
+
+
+def collect_reports(node: Node, secrets: Secrets) -> object:
+    port = node.cluster.dedicated_ports.get(REPORTS)
+    if port is None:
+        return NOTHING
+    return f"{node.name}:{port}", connect(node, secrets, node.host.address, port)
+
+
+def reports(cluster: Cluster, port: str, sessions: Sequence[Session]) -> CheckResult:
+    """The port leads to a replica for reports.
+
+    It runs only if there is such a replica. Each HAProxy host has its own result.
+    Do: See "A replica does not stream" in docs/failover.md.
+    """
+    problems = [f"{port} does not answer: {_error(s)}" for s in sessions if not s["address"]]
+    if not sessions:
+        problems.append(f"could not connect to {port}")
+    servers = ", ".join(_server(cluster, session) for session in sessions)
+    return result(f"{port} leads to {servers}", problems, _hint(cluster, port))
 
 
 def collect_virtual_ip(node: Node, secrets: Secrets) -> object:

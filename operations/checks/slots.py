@@ -13,6 +13,8 @@ from pgha.text import some
 
 def collect(node: Node, _: Secrets) -> object:
     """Return the slots of this member, or NOTHING if it can have none."""
+    if node.host.is_dedicated:
+        return NOTHING
     # PostgreSQL 19 creates logical slots with any wal_level.
     if not node.cluster.has_logical_replication and node.cluster.postgresql.version < 19:
         return NOTHING

@@ -39,7 +39,7 @@ def install(node: Node) -> Commands:
     """Write the program, and schedule the verification of pages."""
     schedule = node.cluster.postgresql.verify_schedule
     service = files.render("findings/pgha-verify-pages.service.j2", program=PROGRAM)
-    desired = [*program_files(node.cluster), File(SERVICE_FILE, service)]
+    desired = [*program_files(node), File(SERVICE_FILE, service)]
     then = "systemctl daemon-reload"
     if schedule:
         timer = files.render("findings/pgha-verify-pages.timer.j2", schedule=schedule)
@@ -56,16 +56,16 @@ def install(node: Node) -> Commands:
         host.noop("already installed")
 
 
-def program_files(cluster: Cluster) -> list[File]:
+def program_files(node: Node) -> list[File]:
     script = files.render("findings/pgha-findings.j2", library=LIBRARY, python=PATRONI_PYTHON)
-    postgresql = cluster.postgresql
+    postgresql, purpose = node.cluster.postgresql, node.host.purpose
     settings = Settings(
         postgresql.data_dir,
         SOCKET_DIR,
         postgresql.port,
         postgresql.verify_schedule,
         postgresql.verify_mib_per_second,
-        _declared(cluster),
+        _declared(node.cluster) | ({"purpose": purpose} if purpose else {}),
         server={name: files.render(f"findings/{name}.sql.j2") for name in OF_SERVER},
         database={name: files.render(f"findings/{name}.sql.j2") for name in OF_DATABASE},
     )

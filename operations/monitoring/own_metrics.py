@@ -37,7 +37,7 @@ def written_directories(node: Node) -> list[str]:
 @operation("Export what stops applications")
 def export_findings(node: Node) -> Commands:
     if node.cluster.monitors and node.is_postgres:
-        desired = findings.program_files(node.cluster)
+        desired = findings.program_files(node)
         yield from _run(node, "findings", desired, model.PROGRAM, model.METRICS)
     else:
         yield from _remove(node, "findings")

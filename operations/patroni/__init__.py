@@ -12,6 +12,7 @@ from operations.patroni import (
     members,
     parameters,
     site,
+    zone,
 )
 from operations.postgresql import databases
 from operations.util import selinux
@@ -43,6 +44,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     limits.exempt_roles(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)
+    if is_first and node.cluster.preferred_members:
+        zone.move_primary(node=node)
     databases.apply(node=node, secrets=secrets)
     record.save_objects(node=node)
     findings.install(node=node)

@@ -137,7 +137,9 @@ def restart_pending(node: Node) -> Commands:
             refuse_or_skip("could not read the status of the members from Patroni", LOOK_HINT)
             return
         members, altered = due_restarts(node, members)
-        step = next_restart(members, run.active_hosts())
+        # A delayed replica cannot lower a parameter until it has replayed the primary's change.
+        later = [m.name for m in members if m.is_delayed and m.only_lowers and m.name in restarted]
+        step = next_restart(members, [name for name in run.active_hosts() if name not in later])
         if step is None:
             break
         action, member = step

@@ -54,7 +54,7 @@ def wait_copied(node: Node) -> None:
     With an old copy, no replica could start with a lower wal_level.
     """
     active = run.active_hosts()
-    members = [member for member in node.cluster.postgres_members if member.name in active]
+    members = [member for member in node.cluster.promotable_members if member.name in active]
     positions = {name: "" for name, exists in changed_slots().items() if exists}
 
     def is_copied() -> bool:
@@ -85,7 +85,7 @@ def wait_for_copies(node: Node) -> None:
         is_primary = own is not None and not own["in_recovery"]
         return is_primary or not any(missing_copies(node, name, node.name) for name in others)
 
-    if node.cluster.has_logical_replication:
+    if node.cluster.has_logical_replication and not node.host.is_dedicated:
         with suppress(ClusterError):  # a copy is complete only when its subscriber has connected
             wait_until("copies of the replication slots", has_copies, COPIED_SECONDS, "")
     host.noop("waiting changes nothing")

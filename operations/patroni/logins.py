@@ -19,7 +19,7 @@ LOOK_HINT = "Look at `journalctl -u patroni` there. Then run this again, or depl
 
 def check(node: Node, secrets: Secrets) -> None:
     """Check the logins of this host: for replication, and as the application."""
-    if node.is_postgres:
+    if node.is_postgres and not node.host.delay_seconds:  # that one does not stream
         check_replication(node=node)
     if node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)

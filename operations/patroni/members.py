@@ -21,6 +21,7 @@ from pgha import wal
 from pgha.agents.early_failover import fence
 from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
+from pgha.postgres import member_config
 from pgha.postgres.access import pg_hba, pg_ident
 from pgha.postgres.patroni_config import bootstrap_configuration
 from pgha.safety import PatroniMember
@@ -201,6 +202,8 @@ def _patroni_config(node: Node, secrets: Secrets, has_gate: bool) -> File:
         ca_file=CA_FILE,
         dynamic_configuration=bootstrap_configuration(cluster),
         pre_promote=PRE_PROMOTE if has_gate else site.pre_promote(cluster),
+        tags=member_config.tags(node),
+        own_parameters=member_config.parameters(node),
         socket_dir=SOCKET_DIR,
         create_replica=CREATE_REPLICA,
         pg_rewind=PG_REWIND,

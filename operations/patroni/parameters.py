@@ -20,7 +20,7 @@ from pgha.cluster import Node
 from pgha.deploy import record
 from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.postgres import access, patroni_config
+from pgha.postgres import access, member_config, patroni_config
 from pgha.postgres.patroni_config import dynamic_configuration, new_parameters
 from pgha.postgres.requirements import require_for_data, require_memory
 from pgha.systems import extensions
@@ -53,7 +53,7 @@ def refuse_invalid(node: Node, live: Mapping[str, Any], applied: Record) -> None
         _require_for_data(node, node.name, old, new)
         if run.first_of(node.cluster.postgres_members):
             active = run.active_hosts()
-            for member in node.cluster.postgres_members:
+            for member in node.cluster.promotable_members:
                 if member.name not in active:
                     require_start(node, member.name, new)
                     _require_for_data(node, member.name, old, new)
@@ -93,6 +93,8 @@ def require_start(
     bin_dir, port = node.platform.postgresql_bin, node.cluster.postgresql.port
     if "ssl_ca_file" in parameters:  # a later phase writes the file with the CAs of two sites
         parameters = {**parameters, "ssl_ca_file": CA_FILE}
+    if name == node.name:
+        parameters = {**parameters, **member_config.parameters(node)}
     script = start_script(
         bin_dir, port, parameters, access.pg_hba(node.cluster) if has_rules else ()
     )

@@ -107,7 +107,7 @@ def _reader_files(cluster: Cluster, secrets: Secrets) -> list[File | Directory]:
 
 def reading_host(cluster: Cluster) -> Host:
     """Return the host that restores from the other repository, and becomes the clone's primary."""
-    return cluster.postgres_members[0]
+    return cluster.promotable_members[0]
 
 
 def require_keys(cluster: Cluster, secrets: Secrets) -> None:

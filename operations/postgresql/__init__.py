@@ -63,6 +63,8 @@ def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True
         host.noop("PostgreSQL does not answer yet; Patroni creates the roles")
     elif not outdated(stored):
         host.noop("passwords are up to date")
+    elif node.host.is_dedicated:
+        host.noop("this replica is never promoted, so it may replay them later")
     elif stored["in_recovery"]:
         wait_until(
             "new passwords to arrive", lambda: not outdated(read_verifiers()),

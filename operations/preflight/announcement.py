@@ -20,6 +20,7 @@ from operations.util.reading import read
 from operations.util.screen import confirm, warn
 from pgha.cluster import Node
 from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, plan
+from pgha.inventory import zones
 from pgha.secrets import replaced_passwords
 from pgha.settings.types import Effect
 from pgha.text import some
@@ -54,6 +55,7 @@ def announce(node: Node) -> None:
         lines = [f"{lines[0]} has no new settings, and repairs only what differs on the hosts."]
     if any(cost.endswith(SWITCHOVER) for cost in groups):
         lines += unlogged.warnings(node, running.primary)
+    lines += [f"Warning: {risk}" for risk in zones.risks(node.cluster)]
     system = node.platform.system
     systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
     which = "Some" if len(systems) > 1 else "The"
@@ -109,7 +111,10 @@ def _read_running(node: Node) -> Running:
                 pending = [m.name for m in members if m.pending_restart]
                 in_place = any(m.is_leader and m.lowers for m in members)
                 primary = next((m.name for m in members if m.is_leader), "")
-                return Running(configuration, parameters, pending, in_place, primary)
+                purposes = {m.name: m.purpose for m in members if m.state != "unreachable"}
+                return Running(
+                    configuration, parameters, pending, in_place, primary, purposes=purposes
+                )
         except ConnectError:
             continue
     return Running()

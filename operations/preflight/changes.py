@@ -10,6 +10,7 @@ from operations.pgbackrest.hosts import SERVER_UNIT
 from operations.preflight import bucket, membership
 from operations.ssh_trust import SSH_CONFIG
 from operations.util import files
+from operations.util.errors import readable
 from operations.util.reading import read, read_if_up
 from pgha.cluster import Node
 from pgha.deploy import record
@@ -141,18 +142,17 @@ def record_of_another_host(node: Node) -> Record:
 
 
 def add_hardware(node: Node, own: Record) -> Node:
-    """Return this host with the hardware of the smallest database host.
+    """Return this host with the hardware of the smallest promotable member.
 
-    In a run without all database hosts, the hardware stays as it was applied.
+    In a run without all of them, the hardware stays as it was applied.
     """
     applied = own.hardware or record_of_another_host(node).hardware
     hardware = Hardware(**applied) if applied else None
-    active, members = run.active_hosts(), node.cluster.postgres_members
-    measured = [
-        read(HostHardware, on=member.name, path=node.cluster.postgresql.data_dir)
-        for member in members
-        if member.name in active
-    ]
+    active, members = run.active_hosts(), node.cluster.promotable_members
+    path = node.cluster.postgresql.data_dir
+    measured = [read(HostHardware, on=m.name, path=path) for m in members if m.name in active]
+    if node.host.is_dedicated:
+        node = replace(node, hardware=readable(read(HostHardware, path=path), "the hardware"))
     known = [found for found in measured if found]
     if known and (len(known) == len(members) or hardware is None):
         hardware = settled(smallest(known), hardware)

@@ -36,6 +36,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, pitr
 from pgha.procedures.restore.targets import Target
+from pgha.safety import promotable
 from pgha.text import count, size
 
 # The first line of stdin is the agent as a zip file. The rest is its request.
@@ -112,7 +113,7 @@ def _from_replica(fact: type[EachDatabase[list[Any]]]) -> list[list[Any]]:
     cluster, survey = run.cluster(), preflight.survey()
     first = next((name for name, node in survey.nodes.items() if node.is_postgres), None)
     members = read(PatroniStatus, first, urls=cluster.rest_urls) if first else None
-    for member in sorted(members or [], key=lambda member: member.is_leader):
+    for member in sorted(promotable(members or []), key=lambda member: member.is_leader):
         node = survey.nodes.get(member.name) if member.is_healthy else None
         if node and (rows := read(fact, node.name, **node.server)):
             return rows

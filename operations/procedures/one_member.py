@@ -6,7 +6,7 @@ from operations import preflight, sessions
 from operations.util.screen import confirm, warn
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.safety import leader, without_copy
+from pgha.safety import leader, promotable, without_copy
 
 
 def restart(cluster: Cluster, name: str) -> NoReturn:
@@ -15,7 +15,7 @@ def restart(cluster: Cluster, name: str) -> NoReturn:
     members = preflight.survey().members
     # Without a primary, no replica can stream.
     usual = ("running", "unreachable", "streaming" if leader(members) else "in archive recovery")
-    for other in members:
+    for other in promotable(members):
         if other.name != name and other.state not in usual:
             raise ClusterError(
                 f"cannot restart {name}, because {other.name} is {other.state}",

@@ -2,12 +2,13 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from itertools import pairwise
 from typing import Any
 
 from pgha.cluster import Cluster
 from pgha.deploy.record import Record, settings, version
+from pgha.errors import ClusterError
 from pgha.postgres import pools
 from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements
 from pgha.safety import lowers
@@ -16,6 +17,7 @@ from pgha.settings import EFFECTS
 from pgha.settings.types import Effect
 from pgha.systems import sizing
 from pgha.systems.extensions import only_adds_statements
+from pgha.tasks import command
 from pgha.text import listed
 
 LONGEST_VALUE = 40
@@ -23,6 +25,8 @@ NEW_UNITS = "restarts services whose units differ, one host after the other"
 RESTARTS, SWITCHOVER = "restarts PostgreSQL on", "with one switchover"
 NEXT_RESTART = "takes effect with the next restart of PostgreSQL, and causes none"
 PARAMETERS = "postgresql_parameters"
+NEW_PURPOSE = "changes the purpose of replicas; PostgreSQL may restart there"
+ENDING_SESSIONS = (NEW_UNITS, NEW_PURPOSE, Effect.ADDRESS, Effect.PRIMARY)
 
 
 @dataclass(frozen=True)
@@ -34,6 +38,7 @@ class Running:
     + pending: the members that need a restart already
     + restarts_in_place: the primary restarts without a switchover when it applies these restarts
     + pool_limit: the connections that PgBouncer may open for a database, None if it is new
+    + purposes: of the members that answer, by name
     """
 
     configuration: Mapping[str, Any] | None = None
@@ -42,6 +47,7 @@ class Running:
     restarts_in_place: bool = False
     primary: str = ""
     pool_limit: int | None = None
+    purposes: Mapping[str, str] = field(default_factory=dict)
 
 
 def plan(
@@ -71,10 +77,12 @@ def plan(
     hardware = cluster.hardware
     if hardware and any(record.hardware != asdict(hardware) for record in applied.values()):
         sizes = sizing.parameters(hardware, cluster.postgresql.parameters).items()
-        groups[f"sizes PostgreSQL for {hardware}, which every database host has"] = [
+        hosts = "promotable member" if cluster.dedicated_ports else "database host"
+        groups[f"sizes PostgreSQL for {hardware}, which every {hosts} has"] = [
             ", ".join(f"{name} = {value}" for name, value in sizes)
         ]
     _add_parameters(groups, cluster, running, [*applied], restarts_later)
+    _add_purposes(groups, cluster, running, [*applied])
     if running.pool_limit or any(proxy.name in new for proxy in cluster.haproxy_hosts):
         _add_pools(groups, cluster, running.pool_limit, "pgbouncer_pool_size" in changed)
     _add_secrets(groups, secrets, applied)
@@ -83,7 +91,7 @@ def plan(
 
 def ends_sessions(groups: Iterable[str]) -> bool:
     """Return whether sessions of clients end in a deploy with these costs."""
-    return any(cost in (NEW_UNITS, Effect.ADDRESS) or cost.startswith(RESTARTS) for cost in groups)
+    return any(cost in ENDING_SESSIONS or cost.startswith(RESTARTS) for cost in groups)
 
 
 def _changed_settings(
@@ -129,6 +137,21 @@ def _add_parameters(
         order = f", one at a time, {'without a switchover' if in_place else SWITCHOVER}"
         several = order if len(members) > 1 else ""
         groups[f"{RESTARTS} {listed(members)}{several}"] = restarts
+
+
+def _add_purposes(
+    groups: defaultdict[str, list[str]], cluster: Cluster, running: Running, hosts: Collection[str]
+) -> None:
+    """Add the members that get another purpose; raises ClusterError for the primary."""
+    for name, old in running.purposes.items():
+        new = cluster.host(name).purpose
+        if new and name == running.primary:
+            raise ClusterError(
+                f"{name} is the primary, so it cannot become a dedicated replica",
+                f"Run `{command('switchover')}` first.",
+            )
+        if old != new and name in hosts:
+            groups[NEW_PURPOSE].append(_change(name, old or None, new or None))
 
 
 def _add_pools(

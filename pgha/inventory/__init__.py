@@ -9,7 +9,9 @@ from itertools import combinations
 from pgha.cluster import SSH_PORT
 from pgha.errors import ClusterError
 from pgha.hosts import GROUPS, REQUIRED_GROUPS, Host
+from pgha.inventory.dedicated import purpose_of
 from pgha.inventory.names import InventoryHost
+from pgha.settings.types import zone_name
 
 # Names are also those of HAProxy's servers and in certificates. pyinfra's connectors have a prefix.
 NAME = re.compile(r"(@[a-z]+/)?[A-Za-z0-9][A-Za-z0-9._-]*")
@@ -54,7 +56,9 @@ def build_host(host: InventoryHost) -> Host:
             f"the ssh_port of {host.name} cannot be {ssh_port!r}",
             "Use a port from 1 to 65535, without quotes.",
         )
-    return Host(host.name, str(address), host.groups & set(GROUPS))
+    zone = host.data.get("zone")
+    zone = "" if zone is None else zone_name(zone)
+    return Host(host.name, str(address), host.groups & set(GROUPS), zone, *purpose_of(host))
 
 
 def is_host_address(address: str) -> bool:

@@ -12,7 +12,15 @@ from pgha.cluster import Cluster
 from pgha.databases import slots
 from pgha.errors import ClusterError
 from pgha.hosts import Host
-from pgha.inventory import build_hosts, check_groups_of, is_host_address, names, removal
+from pgha.inventory import (
+    build_hosts,
+    check_groups_of,
+    dedicated,
+    is_host_address,
+    names,
+    removal,
+    zones,
+)
 from pgha.inventory.names import InventoryHost
 from pgha.settings import COMPONENTS, access, database_rules, profiles
 from pgha.settings.backups import Clone, Pgbackrest
@@ -48,6 +56,8 @@ def build_cluster(
     cluster = Cluster(hosts=members, **settings)
     for member in members:
         _check_ports(cluster, member)
+    dedicated.check(cluster.postgres_members, cluster.pgbackrest.retention_days)
+    zones.check(cluster)
     _check_data_directories(cluster)
     _check_repositories(cluster)
     _check_common_names(cluster)
@@ -132,6 +142,9 @@ PORT_SETTINGS = {
     "PostgreSQL": "postgresql_port",
     "writes": "haproxy_rw_port",
     "reads": "haproxy_ro_port",
+    "reports": "haproxy_reports_port",
+    "delayed": "haproxy_delayed_port",
+    "health checks": "haproxy_health_port",
     "pooled writes": "pgbouncer_port",
     "HAProxy statistics": "haproxy_stats_port",
     "pgBackRest": "pgbackrest_tls_port",
@@ -156,9 +169,10 @@ def _check_virtual_ip(cluster: Cluster) -> None:
 
 
 def _check_strict_durability(cluster: Cluster) -> None:
-    if cluster.general.durability == "strict" and len(cluster.postgres_members) == 1:
+    if cluster.general.durability == "strict" and len(cluster.promotable_members) == 1:
         raise ClusterError(
-            f"cluster_durability is strict, but {cluster.postgres_members[0].name} has no replica",
+            f"cluster_durability is strict, but {cluster.promotable_members[0].name} has no replica"
+            " that confirms commits",
             "Use quorum, or add hosts to the group postgres. With strict, all commits would wait.",
         )
 

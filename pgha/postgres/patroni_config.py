@@ -45,16 +45,13 @@ LOGICAL_REPLICATION = {"sync_replication_slots": "on", "hot_standby_feedback": "
 
 
 def dynamic_configuration(cluster: Cluster) -> dict[str, Any]:
-    members = len(cluster.postgres_members)
     return {
         "ttl": cluster.patroni.ttl,
         "loop_wait": cluster.patroni.loop_wait,
         "retry_timeout": cluster.patroni.retry_timeout,
         "maximum_lag_on_failover": cluster.patroni.maximum_lag_on_failover,
         **DURABILITY[cluster.general.durability],
-        # How many replicas confirm each commit. With this number, Patroni finds one that has every
-        # acknowledged commit even if a minority of the members is lost at once.
-        "synchronous_node_count": max(1, (members - 1) // 2),
+        "synchronous_node_count": max(1, cluster.confirmations),
         "failsafe_mode": True,
         "check_timeline": True,
         "member_slots_ttl": "30min",

@@ -21,6 +21,7 @@ from pgha.settings.types import (
     Port,
     RepositoryUrl,
     Url,
+    Zone,
 )
 
 FixedPort = Annotated[Port, Effect.FIXED]
@@ -40,6 +41,9 @@ class General(Component, prefix="cluster_", effect=Effect.RELOAD):
     early_failover: bool = Field(description="True or False")
     timing: Annotated[Literal["fast", "relaxed"], Effect.ETCD] = Field(
         description="fast or relaxed"
+    )
+    primary_zone: Annotated[Zone | None, Effect.PRIMARY] = Field(
+        description='the "zone" of a database host, or None'
     )
     standby: str = Field(description='the folder of the second site, such as "../lyon", or ""')
     standby_of: str = Field(description='the folder of the first site, such as "../paris", or ""')
@@ -170,6 +174,9 @@ class Postgresql(Component, prefix="postgresql_", group="postgres", effect=Effec
 class Haproxy(Component, prefix="haproxy_", group="haproxy", effect=Effect.RELOAD):
     rw_port: Annotated[Port, Effect.ADDRESS]
     ro_port: Annotated[Port, Effect.ADDRESS]
+    reports_port: Port
+    delayed_port: Port
+    health_port: Port | None = Field(description="a port from 1 to 65535, or None")
     stats_port: Port
     check_ms: int = Field(ge=100, le=60000, description="100 to 60000 ms")
     virtual_ip: Annotated[str | None, Effect.ADDRESS] = Field(

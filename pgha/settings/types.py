@@ -6,7 +6,7 @@ A description completes the hint "Use …." that refuses an invalid value.
 from enum import StrEnum
 from typing import Annotated, Any, ClassVar
 
-from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, TypeAdapter, ValidationError
 
 
 class Effect(StrEnum):
@@ -21,6 +21,7 @@ class Effect(StrEnum):
         "reloads PostgreSQL; for some parameters, restarts it, one member at a time and with one"
         " switchover"
     )
+    PRIMARY = "moves the primary if it is in another zone, with one switchover"
     CONFIRMED = "needs an option, which the error message names"
     FIXED = "is refused"
 
@@ -72,6 +73,14 @@ RepositoryUrl = Annotated[
         description="an http, https or file URL without a slash at the end",
     ),
 ]
+
+
+def zone_name(value: object) -> str:
+    """Return a zone as it is compared. Some clouds number their zones."""
+    return str(value).strip().lower()
+
+
+Zone = Annotated[str, BeforeValidator(zone_name)]
 
 
 class Component(BaseModel):

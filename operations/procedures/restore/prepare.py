@@ -240,8 +240,13 @@ def _require_space(cluster: Cluster, path: RecoveryPath, hosts: Mapping[str, Res
 
 
 def _choose_host(cluster: Cluster) -> str:
-    """Return a streaming replica, which clients need less than the primary, or any member."""
-    first = cluster.postgres_members[0].name
+    """Return a streaming replica, which clients need less than the primary, or any member.
+
+    It becomes the primary, so it is in the preferred zone if there is one.
+    """
+    members_in_order = (*cluster.preferred_members, *cluster.promotable_members)
+    first = next(member.name for member in members_in_order if member.name not in run.absent)
+    allowed = [member.name for member in cluster.preferred_members or cluster.promotable_members]
     members = read(PatroniStatus, on=first, urls=cluster.rest_urls) or []
-    replicas = [member.name for member in members if member.is_healthy and not member.is_leader]
+    replicas = [m.name for m in members if m.name in allowed and m.is_healthy and not m.is_leader]
     return replicas[0] if leader(members) and replicas else first

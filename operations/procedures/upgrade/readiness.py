@@ -13,7 +13,7 @@ from operations.util.reading import read_if_up
 from operations.util.wait import Seen, wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.safety import PatroniMember, leader
+from pgha.safety import PatroniMember, leader, promotable
 from pgha.tasks import command, option
 from pgha.wal import format_size
 
@@ -85,7 +85,7 @@ def _problem(cluster: Cluster, members: list[PatroniMember]) -> str:
             return f"{member.name} is {member.state}"
     if not leader(members):
         return "no primary is running"
-    for replica in (member for member in members if not member.is_leader):
+    for replica in (member for member in promotable(members) if not member.is_leader):
         if (replica.lag or 0) > cluster.verify.max_lag_mib << 20:
             return f"{replica.name} lags {format_size(replica.lag or 0)} behind"
         # If another replica stopped now, commits would wait for Patroni to choose this one.

@@ -69,7 +69,7 @@ def reboot(node: Node) -> Commands:
 
 def _refuse_primary(node: Node) -> None:
     """Refuse to stop this member unless another one is known to be the primary."""
-    if not state.is_executing or len(node.cluster.postgres_members) == 1:
+    if not state.is_executing or node.cluster.promotable_members == (node.host,):
         return
     primary = leader(read_members(node.cluster))
     if primary is None or primary.name == node.name:

@@ -105,8 +105,10 @@ class Service:
     def vote(self, keys: Keys) -> str:
         """Take a step of the early failover, and return its state."""
         settings = self.settings
+        if settings.name in settings.dedicated:
+            return "off: a dedicated replica does not vote"
         voter = votes.Voter(
-            settings.name, len(settings.members) - 1, time.monotonic() - self.lock_since,
+            settings.name, settings.voting_replicas, time.monotonic() - self.lock_since,
             self.prober.unreachable, self.is_early and settings.has_gate,
         )  # fmt: skip
         step = votes.next_step(keys, voter)

@@ -149,7 +149,8 @@ def has_all_commits(keys: Keys, covered: Collection[str], position: Position, me
     """Return whether each acknowledged commit is on one of the covered members.
 
     + position: of the candidate
-    + members: how many the inventory has
+    + members: how many the inventory has. Dedicated replicas count, too: one may have confirmed
+      commits before it got its purpose.
     """
     # A record is outdated by any later write of /sync, so also by a member that has passed.
     last = keys.document(PRIMARY) if keys[PRIMARY].revision > keys[SYNC].revision else {}

@@ -18,6 +18,8 @@ class Settings:
         self.name: str = self.patroni["name"]
         self.address, self.api_port = split(api["connect_address"])
         self.members = frozenset[str](api["allowlist"]) - {"127.0.0.1"}
+        self.dedicated: list[str] = self.patroni.get("dedicated_replicas", [])
+        self.voting_replicas = len(self.members) - len(self.dedicated) - 1
         self.etcd_endpoints: list[str] = self.patroni["etcd3"]["hosts"]
         self.has_gate = server.get("pre_promote") == PRE_PROMOTE
         _, port = split(server["connect_address"])

@@ -21,7 +21,7 @@ PART_OF_TTL = 0.15
 class Voter:
     """What this member has observed.
 
-    + replicas: how many the inventory has
+    + replicas: how many the inventory has, without the dedicated ones
     + lock_age: for how many seconds it has seen this revision of the lock, or no lock
     + unreachable: for how many seconds the host that holds the lock has not answered
     + is_on: the settings allow an early failover, and Patroni calls the gate

@@ -94,7 +94,7 @@ def at_version(node: Node, version: int) -> Node:
 
 def choose_keeper(cluster: Cluster, primary: str) -> str:
     """Return the replica that stays on the old version; raises ClusterError if none can."""
-    replicas: Sequence[str] = [m.name for m in cluster.postgres_members if m.name != primary]
+    replicas: Sequence[str] = [m.name for m in cluster.promotable_members if m.name != primary]
     if len(replicas) == 1 and cluster.general.durability == "strict":
         raise ClusterError(
             f"cannot upgrade: {replicas[0]} would stay on the old version, and with"

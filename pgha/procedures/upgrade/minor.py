@@ -129,7 +129,7 @@ def steps(
 
 def with_switchover(cluster: Cluster, step: HostStep, primary: str) -> HostStep:
     """Return a step that begins with a switchover if it would stop the primary."""
-    has_replicas = len(cluster.postgres_members) > 1
+    has_replicas = len(cluster.promotable_members) > 1
     return replace(
         step, switches_over=has_replicas and step.host == primary and step.stops("patroni")
     )
@@ -215,14 +215,16 @@ def costs(cluster: Cluster, planned: Sequence[HostStep]) -> list[str]:
 
 
 def _costs(cluster: Cluster, step: HostStep) -> Iterator[str]:
-    host, members = cluster.host(step.host), len(cluster.postgres_members)
+    host, members = cluster.host(step.host), len(cluster.promotable_members)
     if step.switches_over:
         yield ("switches over from {}: no writes for 5 s; pooled clients wait, other sessions end")
     if step.reboots:
         yield "reboots {}"
     if host.is_postgres and step.stops("patroni"):
         is_needed = members == 1 or (members == 2 and cluster.general.durability == "strict")
-        effect = f"sessions on port {cluster.haproxy.ro_port} that read there end"
+        is_needed = is_needed and not host.is_dedicated
+        port = cluster.dedicated_ports.get(host.purpose, cluster.haproxy.ro_port)
+        effect = f"sessions on port {port} that read there end"
         yield f"restarts PostgreSQL on {{}}: {'writes stop meanwhile' if is_needed else effect}"
     if host.is_haproxy and step.reboots and len(cluster.haproxy_hosts) == 1:
         yield "stops the only HAProxy, on {}: no client can connect until that host is back"

@@ -174,7 +174,8 @@ class Report:
 
 def is_healthy(state: Mapping[str, Any]) -> bool:
     """Return whether Patroni's /patroni shows a running leader, or a replica that streams."""
-    if state.get("replication_state") == "streaming":
+    is_delayed = state.get("tags", {}).get("nostream")
+    if state.get("replication_state") == ("in archive recovery" if is_delayed else "streaming"):
         return True
     return state.get("role") in ("primary", "standby_leader") and state.get("state") == "running"
 

@@ -59,6 +59,7 @@ class Replica(NamedTuple):
     is_fenced: bool = False
     report: int = -1  # 1 with the commit, 0 without
     role: str = ""  # "candidate", or "promoted"
+    is_dedicated: bool = False  # it wins no election, and is a voter only until Patroni removes it
 
 
 class Old(NamedTuple):
@@ -106,6 +107,8 @@ class Model(NamedTuple):
     confirmations: int
     rules: frozenset[Rule] = frozenset(Rule)
     hazards: frozenset[Hazard] = frozenset(Hazard)
+    dedicated: int = 0  # how many of the replicas have just become dedicated ones
+    counts_dedicated: bool = True  # as members, at the gate
 
     def quorum(self, state: State) -> int:
         """Return how many voters may lack a commit, as in /sync."""
@@ -175,7 +178,7 @@ class Model(NamedTuple):
             yield f"{name} follows the member that holds the lock, if any", changed
         if Hazard.CRASH in self.hazards and Rule.FROM_DISK not in self.rules:
             yield f"{name} crashes", state.with_replica(number, has_crashed=True)
-        if state.lock == "free" and self.wins_election(state, number):
+        if state.lock == "free" and not replica.is_dedicated and self.wins_election(state, number):
             changed = self.with_lock(state, "candidate" if self.rules else "new")
             role = "candidate" if self.rules else "promoted"
             yield f"{name} wins the election", changed.with_replica(number, role=role)
@@ -212,6 +215,7 @@ class Model(NamedTuple):
         reports = {"old": state.old.report} | {
             str(n): position if n == number else each.report
             for n, each in enumerate(state.replicas)
+            if self.counts_dedicated or not each.is_dedicated
         }
         if has_all_commits(
             covered=tuple(member for member in reports if 0 <= reports[member] <= position),
@@ -219,7 +223,7 @@ class Model(NamedTuple):
             voters=",".join(str(n) for n, each in enumerate(state.replicas) if each.is_voter),
             quorum=self.quorum(state) if Rule.QUORUM in self.rules else 0,
             record=state.old.record,
-            members=self.replicas + 1 if Rule.EARLIER in self.rules else 0,
+            members=len(reports) if Rule.EARLIER in self.rules else 0,
         ):
             yield f"{name} finds that it has all commits", state._replace(has_verdict=True)
         if state.has_verdict:
@@ -256,7 +260,7 @@ class Result(NamedTuple):
 
 def explore(model: Model) -> Result:
     """Visit every reachable state. Those that differ only in the order of replicas count as one."""
-    start = State((Replica(),) * model.replicas)
+    start = State(tuple(Replica(is_dedicated=n < model.dedicated) for n in range(model.replicas)))
     seen, queue, can_fail_over = {start}, deque([(start, tuple[str, ...]())]), False
     while queue:
         state, path = queue.popleft()

@@ -29,3 +29,13 @@ def test_the_election_alone_is_enough_if_nothing_coincides() -> None:
 @pytest.mark.parametrize("hazard", Hazard, ids=lambda hazard: hazard.name)
 def test_each_hazard_loses_a_commit_without_the_gate(hazard: Hazard) -> None:
     assert explore(Model(*THREE_MEMBERS, NO_GATE, frozenset({hazard}))).counterexample
+
+
+@pytest.mark.parametrize("replicas", [2, 3])
+def test_no_commit_is_lost_with_a_dedicated_replica(replicas: int) -> None:
+    result = explore(Model(replicas, 1, dedicated=1))
+    assert (result.counterexample, result.can_fail_over) == ([], True)
+
+
+def test_a_commit_is_lost_if_the_gate_ignores_a_dedicated_replica() -> None:
+    assert explore(Model(*THREE_MEMBERS, dedicated=1, counts_dedicated=False)).counterexample

@@ -117,7 +117,7 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
     report = trial.require_passed(node, new)
     began = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC"
     plan = MajorPlan(old, new, primary, choose_keeper(cluster, primary), system, began)
-    followers = [m.name for m in cluster.postgres_members if m.name not in (primary, plan.keeper)]
+    followers = [m.name for m in cluster.promotable_members if m.name not in (primary, plan.keeper)]
     seconds = round((report.seconds or 0) + OTHER_SECONDS)
     way_back = f"{plan.keeper} stays stopped on {old}" if plan.keeper else "only from a backup"
     rows = [
@@ -125,6 +125,7 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
         ("writes stop", f"for about {seconds} s; pooled clients wait, and other sessions end"),
         ("primary", f"{primary}, upgraded in place"),
         ("replicas", ", ".join(followers) or "none, so there is no failover until you keep it"),
+        *(("re-created", f"{m.name}, a delayed replica") for m in cluster.hosts if m.delay_seconds),
         ("way back", way_back),
     ]
     lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]

@@ -1,0 +1,64 @@
+"""Whether the primary is in its zone, and delayed replicas keep their distance."""
+
+from collections.abc import Mapping, Sequence
+
+from facts.postgresql import ReplayIsOverdue
+from operations.checks.result import NOTHING, CheckResult, result
+from operations.patroni.dynamic_config import read_members
+from operations.patroni.members import NEAR_BYTES
+from operations.util.reading import read
+from pgha.cluster import Cluster, Node
+from pgha.safety import PatroniMember, leader
+from pgha.secrets import Secrets
+from pgha.tasks import command
+from pgha.wal import format_size
+
+
+def collect_zone(node: Node, _: Secrets) -> object:
+    return (read_members(node.cluster) or [],) if node.cluster.preferred_members else NOTHING
+
+
+def zone(cluster: Cluster, members: Sequence[PatroniMember]) -> CheckResult:
+    """The primary is in `cluster_primary_zone`.
+
+    It runs only with this setting, and only warns.
+    Do: Run `pgha switchover`.
+    """
+    primary, wanted = leader(members), cluster.general.primary_zone
+    if primary is None:
+        return CheckResult("skipped", "there is no primary")
+    if cluster.host(primary.name).zone == wanted:
+        return CheckResult("ok", f"the primary, {primary.name}, is in zone {wanted}")
+    return CheckResult(
+        "warning",
+        f"the primary, {primary.name}, is not in zone {wanted}",
+        f"Run `{command('switchover')}` when a member there is streaming.",
+    )
+
+
+def collect_delay(node: Node, _: Secrets) -> object:
+    """Return the lag of a delayed replica in bytes, and whether its replay is overdue."""
+    is_overdue = read(ReplayIsOverdue, **node.server) if node.host.delay_seconds else None
+    if is_overdue is None:
+        return NOTHING
+    lags = {member.name: member.lag for member in read_members(node.cluster) or []}
+    return lags.get(node.name) or 0, is_overdue
+
+
+def delay(_: Cluster, replicas: Mapping[str, tuple[int, bool]]) -> CheckResult | None:
+    """Each delayed replica replays WAL at most 15 minutes after its delay.
+
+    It runs only if there is such a replica.
+    Do: Repair the archive, or re-create the replica with `pgha reinit`.
+    """
+    if not replicas:
+        return None
+    return result(
+        ", ".join(f"{name} is {format_size(lag)} behind" for name, (lag, _) in replicas.items()),
+        [
+            f"{name} is further behind than its replica_delay"
+            for name, (lag, is_overdue) in replicas.items()
+            if is_overdue and lag > NEAR_BYTES
+        ],
+        "Look at the checks of the archive, and at `pgha logs`. `pgha reinit` re-creates it.",
+    )

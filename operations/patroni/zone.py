@@ -1,0 +1,57 @@
+"""Move the primary to its preferred zone when that setting is new.
+
+Later deploys leave it where a failover or an administrator has put it.
+"""
+
+from pyinfra import host, state
+from pyinfra.api import QuoteString
+
+from operations import Commands, operation, record, run
+from operations.patroni import failover_slots
+from operations.patroni.dynamic_config import (
+    look_at_members,
+    patronictl,
+    read_members,
+    wait_all_healthy,
+)
+from operations.patroni.members import LOOK_HINT
+from operations.util.screen import say
+from operations.util.wait import wait_until
+from pgha.cluster import Node
+from pgha.safety import leader, plan_switchover
+
+
+def _is_new(node: Node) -> bool:
+    """Return whether this run reaches all members, and is the first with this zone."""
+    cluster = node.cluster
+    applied = {each.settings.get("cluster_primary_zone") for each in record.applied.values()}
+    is_complete = all(map(run.includes_host, cluster.promotable_members))
+    return is_complete and cluster.general.primary_zone not in applied
+
+
+@operation("Move the primary to its zone")
+def move_primary(node: Node) -> Commands:
+    cluster = node.cluster
+    primary = leader(read_members(cluster) or []) if state.is_executing and _is_new(node) else None
+    if primary is None or primary.is_preferred or run.options().restarts == "later":
+        host.noop("the primary stays where it is")
+        return
+
+    def candidate() -> str | None:
+        members = failover_slots.with_copies(node, read_members(cluster) or [])
+        needs_sync = cluster.has_gate and not cluster.other  # a site that follows has none
+        ready = (m for m in members if m.is_healthy and (m.is_synchronous or not needs_sync))
+        return next((member.name for member in ready if member.is_preferred), None)
+
+    wait_until(
+        f"a replica in zone {cluster.general.primary_zone} to have all commits",
+        lambda: bool(candidate()), failover_slots.COPIED_SECONDS, LOOK_HINT,
+        look=lambda: look_at_members(cluster),
+    )  # fmt: skip
+    old, new = plan_switchover(read_members(cluster) or [], candidate(), cluster.verify.max_lag_mib)
+    say(f"switching over from {old.name} to {new.name}")
+    yield patronictl(
+        node.platform, "switchover --force --leader", QuoteString(old.name),
+        "--candidate", QuoteString(new.name), QuoteString(cluster.general.name),
+    )  # fmt: skip
+    wait_all_healthy(cluster)
