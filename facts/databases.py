@@ -8,7 +8,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from facts.each_database import OPTIONS
+from facts.each_database import environment
 from facts.postgresql import Query
 from pgha.databases.privileges import Grant
 from pgha.databases.server_state import ServerState
@@ -131,8 +131,9 @@ class ServerObjects(Fact[ServerState | None]):
         )
         return StringCommand(
             "cd / && if test -x", QuoteString(psql), "; then printf %s", QuoteString(script),
-            f"| {OPTIONS} runuser -u postgres --", QuoteString(psql), "-XAtq -v ON_ERROR_STOP=1 -p",
-            QuoteString(str(port)), "2>/dev/null || echo null; else echo null; fi",
+            f"| {environment(psql)} runuser -u postgres --", QuoteString(psql),
+            "-XAtq -v ON_ERROR_STOP=1 -p", QuoteString(str(port)),
+            "2>/dev/null || echo null; else echo null; fi",
         )  # fmt: skip
 
     @override
@@ -200,12 +201,12 @@ class LogicalSlots(Query[MemberSlots | None]):
     query = """
 SELECT json_build_object('in_recovery', pg_is_in_recovery(), 'slots', (
     SELECT coalesce(json_object_agg(slot_name, json_build_object(
-        'survives', failover,
-        'is_copy', synced AND NOT temporary,
-        'is_lost', wal_status = 'lost' OR invalidation_reason IS NOT NULL,
+        'survives', since_17 @> '{"failover": true}',
+        'is_copy', since_17 @> '{"synced": true}' AND NOT temporary,
+        'is_lost', wal_status = 'lost' OR since_17 ->> 'invalidation_reason' IS NOT NULL,
         'is_active', active,
         'retained_mib', coalesce(pg_wal_lsn_diff(written, restart_lsn)::bigint >> 20, 0))), '{}')
-    FROM pg_replication_slots WHERE slot_type = 'logical'))
+    FROM pg_replication_slots slot, to_jsonb(slot) since_17 WHERE slot_type = 'logical'))
 FROM (SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()
                   ELSE pg_current_wal_lsn() END) AS position (written)
 """

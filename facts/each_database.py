@@ -7,17 +7,24 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.sql import OWN_SESSION
+from pgha.sql import own_session
+from pgha.systems.platforms import version_of
 
 T = TypeVar("T")
 UNREADABLE = "unreadable"
-# The owner of a database must not replace PostgreSQL's own functions (search_path). Between an
-# upgrade of its package and ALTER EXTENSION, TimescaleDB cannot be loaded and fails every query.
-# A lock on a catalog must not hang the health checks, which name its holder.
-OPTIONS = (
-    f"PGOPTIONS='{OWN_SESSION} -c search_path=pg_catalog -c timescaledb.disable_load=on"
-    " -c lock_timeout=10s' PGCONNECT_TIMEOUT=30"
-)
+
+
+def environment(psql: str) -> str:
+    """Return the variables for a session in a database of the users.
+
+    Its owner must not replace PostgreSQL's own functions (search_path). Between an upgrade of its
+    package and ALTER EXTENSION, TimescaleDB cannot be loaded and fails every query. A lock on a
+    catalog must not hang the health checks, which name its holder.
+    """
+    return (
+        f"PGOPTIONS='{own_session(version_of(psql))} -c search_path=pg_catalog"
+        " -c timescaledb.disable_load=on -c lock_timeout=10s' PGCONNECT_TIMEOUT=30"
+    )
 
 
 class EachDatabase(Fact[list[T] | None]):
@@ -33,7 +40,7 @@ class EachDatabase(Fact[list[T] | None]):
             " names=$(sql 'SELECT datname FROM pg_database WHERE datallowconn"
             " AND datconnlimit <> -2') &&"  # an interrupted DROP DATABASE leaves -2
             """ printf '%s\\n' "$names" | while IFS= read -r name; do""",
-            f"PGDATABASE=$name {OPTIONS} sql",
+            f"PGDATABASE=$name {environment(psql)} sql",
             QuoteString(" ".join(self.query.split())),
             "|| echo", UNREADABLE, "; done | sort -u && echo end || echo", UNREADABLE,
         )  # fmt: skip

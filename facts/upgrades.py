@@ -43,6 +43,7 @@ class ServerToUpgrade(TypedDict):
     + parameters: the names of those that its files set
     + planner: lines for postgresql.conf, with which a copy chooses the same plans
     + idle_slots: logical slots without a subscriber that reads them
+    + replication: the logical slots and subscriptions, in words
     + prepared: the number of prepared transactions
     """
 
@@ -50,6 +51,7 @@ class ServerToUpgrade(TypedDict):
     parameters: list[str]
     planner: list[str]
     idle_slots: list[str]
+    replication: list[str]
     prepared: int
 
 
@@ -64,6 +66,9 @@ SELECT json_build_object(
                     'search_path', 'max_connections', 'max_locks_per_transaction'))),
     'idle_slots', (SELECT coalesce(json_agg(slot_name), '[]') FROM pg_replication_slots
                    WHERE slot_type = 'logical' AND NOT active),
+    'replication', ARRAY(
+        SELECT 'the slot ' || slot_name FROM pg_replication_slots WHERE slot_type = 'logical'
+        UNION SELECT 'the subscription ' || subname FROM pg_subscription),
     'prepared', (SELECT count(*) FROM pg_prepared_xacts))
 """
 

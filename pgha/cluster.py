@@ -170,6 +170,11 @@ class Cluster(Settings):
         return self.postgresql.parameters.get("wal_level") == "logical"
 
     @property
+    def has_failover_slots(self) -> bool:
+        """Return whether replicas copy the logical slots, which PostgreSQL 17 added."""
+        return self.has_logical_replication and self.postgresql.version >= 17
+
+    @property
     def app(self) -> App:
         """Return the first database. The health checks log in to it as its owner."""
         name, database = next(iter(self.databases.items()))

@@ -8,11 +8,14 @@ from typing import NamedTuple
 SHARED = "postgres"
 # The names of what an import creates for itself begin with this.
 IMPORT_PREFIX = "pgha_import_"
-# For PGOPTIONS: parameters that a database has for applications must not apply to a deploy.
-OWN_SESSION = (
-    "-c role=none -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0"
-    " -c transaction_timeout=0"
-)
+
+
+def own_session(version: int) -> str:
+    """Return PGOPTIONS with which a database's parameters for applications do not apply."""
+    return (
+        "-c role=none -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0"
+        + (" -c transaction_timeout=0" if version >= 17 else "")
+    )
 
 
 class Statement(NamedTuple):

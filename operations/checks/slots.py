@@ -35,6 +35,12 @@ def evaluate(cluster: Cluster, members: Mapping[str, MemberSlots]) -> CheckResul
     existing = primary["slots"]
     if not cluster.has_logical_replication:
         return _without_copies(existing)
+    if existing and not cluster.has_failover_slots:
+        return CheckResult(
+            "warning",
+            f"{some(existing)} would be lost at a failover or a switchover",
+            "Replicas copy slots only with PostgreSQL 17 or newer. See docs/upgrades.md.",
+        )
     problems = [f"{name} does not exist" for name in slots.names(cluster) if name not in existing]
     for name, slot in existing.items():
         problems += _problems(cluster, name, slot)

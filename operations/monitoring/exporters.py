@@ -78,7 +78,8 @@ def configure(node: Node, exporter: str) -> Commands:
     ]
     unit = f"{name}.service"
     if exporter == "postgres":
-        desired.append(File(QUERIES, files.render("monitoring/queries.yml.j2")))
+        version = node.cluster.postgresql.version
+        desired.append(File(QUERIES, files.render("monitoring/queries.yml.j2", version=version)))
     if exporter == "pgbouncer":
         # The packaged unit stops with PgBouncer, but does not start with it again.
         desired.append(File(started_with_pgbouncer(name), f"{HEADER}\n[Unit]\nWants={unit}\n"))

@@ -29,12 +29,18 @@ COPIED_SECONDS = 180.0
 @operation("Keep replication slots after a failover")
 def configure(node: Node) -> Commands:
     """Run the service if wal_level is logical, or for an older Patroni; remove it otherwise."""
-    if node.cluster.has_logical_replication or not packages.supports(node, Feature.SLOT_RENEWAL):
+    if node.cluster.has_failover_slots or _needs_renewal(node):
         yield from _run_service(node)
     elif UNIT_FILE in files.read([], also=[UNIT_FILE])["paths"]:
         yield StringCommand(f"systemctl disable --now {UNIT} && rm -f {UNIT_FILE} {SCRIPT}")
     else:
         host.noop("Patroni keeps the slots usable")
+
+
+def _needs_renewal(node: Node) -> bool:
+    """Before PostgreSQL 17, a replica streams with an invalid slot, and nothing waits for it."""
+    version = node.cluster.postgresql.version
+    return version >= 17 and not packages.supports(node, Feature.SLOT_RENEWAL)
 
 
 def _run_service(node: Node) -> Commands:
@@ -85,7 +91,7 @@ def wait_for_copies(node: Node) -> None:
         is_primary = own is not None and not own["in_recovery"]
         return is_primary or not any(missing_copies(node, name, node.name) for name in others)
 
-    if node.cluster.has_logical_replication and not node.host.is_dedicated:
+    if node.cluster.has_failover_slots and not node.host.is_dedicated:
         with suppress(ClusterError):  # a copy is complete only when its subscriber has connected
             wait_until("copies of the replication slots", has_copies, COPIED_SECONDS, "")
     host.noop("waiting changes nothing")
@@ -116,7 +122,7 @@ def missing_copies(node: Node, primary: str, replica: str) -> list[str]:
 def with_copies(node: Node, members: Sequence[PatroniMember]) -> list[PatroniMember]:
     """Return the primary, and the replicas that have copies of all its slots."""
     primary = next((member.name for member in members if member.is_leader), "")
-    if not (primary and node.cluster.has_logical_replication):
+    if not (primary and node.cluster.has_failover_slots):
         return list(members)
     return [m for m in members if m.is_leader or not missing_copies(node, primary, m.name)]
 
@@ -127,7 +133,7 @@ def _is_in_recovery(node: Node, name: str) -> bool:
 
 
 def _read(node: Node, name: str) -> dict[str, LogicalSlot]:
-    if not node.cluster.has_logical_replication:
+    if not node.cluster.has_failover_slots:
         return {}
     found = read(LogicalSlots, on=name, fresh=True, **node.server)
     return found["slots"] if found else {}

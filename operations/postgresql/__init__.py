@@ -16,7 +16,7 @@ from operations.util.wait import look_at, wait_until
 from pgha.cluster import Node
 from pgha.secrets import Secrets
 from pgha.secrets.scram import is_verifier_of, verifier
-from pgha.sql import OWN_SESSION, name_of
+from pgha.sql import name_of, own_session
 
 # Keep the statements out of PostgreSQL's log and statistics, since they contain verifiers.
 LOG_NOTHING = (
@@ -90,7 +90,7 @@ def sql(node: Node, statements: Sequence[str]) -> StringCommand:
         f" RAISE 'the PostgreSQL on this host does not belong to cluster {name}'; END IF; END$$;"
     )
     return StringCommand(
-        f"cd / && PGOPTIONS='{OWN_SESSION}' runuser -u postgres --",
+        f"cd / && PGOPTIONS='{own_session(node.cluster.postgresql.version)}' runuser -u postgres --",
         QuoteString(node.platform.psql), "-XAtq -v ON_ERROR_STOP=1 -p",
         QuoteString(str(node.cluster.postgresql.port)),
         _stdin="\n".join([*LOG_NOTHING, require_cluster, *statements]),

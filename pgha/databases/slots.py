@@ -28,7 +28,13 @@ def names(cluster: Cluster) -> list[str]:
 def check(cluster: Cluster) -> None:
     """Raise ClusterError for slots that PostgreSQL could not create, or not copy to replicas."""
     slots = Counter(names(cluster))
-    if not cluster.has_logical_replication:
+    if slots and cluster.postgresql.version < 17:
+        raise ClusterError(
+            f"the replication slot {next(iter(slots))} needs PostgreSQL 17 or newer: with"
+            f" {cluster.postgresql.version}, a failover would lose it",
+            "Remove it from the settings until `pgha upgrade --major 18` has run.",
+        )
+    if not cluster.has_failover_slots:
         if slots:
             raise ClusterError(
                 f"the replication slot {next(iter(slots))} needs wal_level = logical",

@@ -35,7 +35,7 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
             f"hostssl replication replicator {network} scram-sha-256",
             f"hostssl postgres rewind_user {network} scram-sha-256",
         ]
-        if cluster.has_logical_replication:  # replicas copy the logical slots of the primary
+        if cluster.has_failover_slots:  # replicas copy the logical slots of the primary
             lines.append(f"hostssl postgres replicator {network} scram-sha-256")
     # day2/restore_table.py loads restored tables as the owner of their database.
     lines += [

@@ -35,7 +35,7 @@ def parameters(node: Node) -> dict[str, Any]:
     settings = node.cluster.postgresql.parameters
     own: dict[str, Any] = {name: settings.get(name, value) for name, value in LONG_QUERIES.items()}
     own["hot_standby_feedback"] = "off"
-    if node.cluster.has_logical_replication:
+    if node.cluster.has_failover_slots:
         own["sync_replication_slots"] = "off"
     return own | (_sizes(node.hardware, settings) if node.hardware else {})
 

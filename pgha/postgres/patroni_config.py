@@ -110,7 +110,7 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         "wal_receiver_timeout": f"{cluster.patroni.ttl}s",
         # A replica notices a lost primary when its kernel has to repeat such a message.
         "wal_receiver_status_interval": "1s",
-        **(LOGICAL_REPLICATION if cluster.has_logical_replication else {}),
+        **(LOGICAL_REPLICATION if cluster.has_failover_slots else {}),
         **(sizing.parameters(hardware, settings) if hardware else {}),
         **settings,
         **_extension_parameters(cluster),

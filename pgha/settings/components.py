@@ -143,8 +143,7 @@ class Patroni(Component, prefix="patroni_", group="postgres", effect=Effect.RELO
 
 
 class Postgresql(Component, prefix="postgresql_", group="postgres", effect=Effect.RELOAD):
-    # 17 added the builtin C.UTF-8 locale.
-    version: Annotated[Literal[17, 18, 19], Effect.FIXED] = Field(description="17 to 19")
+    version: Annotated[Literal[15, 16, 17, 18, 19], Effect.FIXED] = Field(description="15 to 19")
     port: FixedPort
     data_dir: FixedPath
     min_free_mib: Annotated[int, Effect.LATER] = Field(

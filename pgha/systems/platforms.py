@@ -183,3 +183,8 @@ def of(os_release: dict[str, str], postgresql_version: int) -> Platform:
         return Platform("el", version.split(".")[0], postgresql_version)
     name = os_release.get("PRETTY_NAME") or os_release.get("ID") or "an unknown operating system"
     raise UnsupportedPlatform(name)
+
+
+def version_of(path: str) -> int:
+    """Return the major version in `Platform.postgresql_bin`, or in the path of a program there."""
+    return int("".join(filter(str.isdigit, path)))

@@ -18,7 +18,7 @@ class Program(Enum):
     + newer: the oldest version for a major version of PostgreSQL, where that needs a newer one
     """
 
-    POSTGRESQL = "PostgreSQL", "postgresql-{}", "postgresql{}-server", "17"
+    POSTGRESQL = "PostgreSQL", "postgresql-{}", "postgresql{}-server", "15"
     # 4.0 added quorum commit. Before 4.0.7, Patroni takes PostgreSQL 18's I/O workers for clients.
     PATRONI = "Patroni", "patroni", "patroni", "4.0", {18: "4.0.7", 19: "4.0.7"}
     ETCD = "etcd", "etcd-server", "etcd", "3.4"

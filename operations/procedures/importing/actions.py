@@ -17,6 +17,12 @@ DIFFERENT = 3  # as for `pgha drift`
 
 
 def primary_of(cluster: Cluster) -> Primary:
+    if cluster.postgresql.version < 17:
+        raise ClusterError(
+            f"cannot import into PostgreSQL {cluster.postgresql.version}: the way back needs slots"
+            " that survive a failover, which PostgreSQL 17 added",
+            "Run `pgha upgrade --major 18` first. The source may be older than the cluster.",
+        )
     node = sessions.primary()
     return Primary(cluster, Tools(node.name, node.platform.postgresql_bin))
 

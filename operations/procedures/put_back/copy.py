@@ -21,16 +21,16 @@ from pgha.cluster import SOCKET_DIR, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore.targets import Target
 from pgha.procedures.upgrade.major import at_version
-from pgha.sql import OWN_SESSION, literal
+from pgha.sql import literal, own_session
+from pgha.systems.platforms import version_of
 from pgha.text import some
 
 READY = "the copy is ready"
 LAST_LINES = 10  # of a restore that has failed
-# Values look the same on both sides. Event triggers would run their code as the superuser.
+# Values look the same on both sides.
 OPTIONS = (
-    f"{OWN_SESSION} -c idle_in_transaction_session_timeout=0 -c search_path=pg_catalog"
-    " -c event_triggers=off -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3"
-    " -c lc_monetary=C"
+    "-c idle_in_transaction_session_timeout=0 -c search_path=pg_catalog"
+    " -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3 -c lc_monetary=C"
 )
 
 
@@ -59,7 +59,11 @@ class Database:
     @property
     def conninfo(self) -> str:
         name = self.name.replace("\\", "\\\\").replace("'", "\\'")
-        return f"host={self.folder} port={self.port} dbname='{name}' options='{OPTIONS}'"
+        version = version_of(self.tools.bin)
+        options = f"{own_session(version)} {OPTIONS}"
+        if version >= 17:  # they would run their code as the superuser
+            options += " -c event_triggers=off"
+        return f"host={self.folder} port={self.port} dbname='{name}' options='{options}'"
 
     @cached_property
     def session(self) -> Session:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, TypedDict
 
-from . import records
+from . import images, records
 from .catalog import CATALOGS, TABLES, Key, Pages, Row
 from .findings import Findings
 from .search import Search
@@ -47,7 +47,8 @@ def main() -> None:
     for key in [key for key in live if key.catalog == TABLES and key.oid in CATALOGS]:
         files[live.pop(key).file] = key.oid
     while True:  # more than once only if VACUUM FULL has rewritten a catalog several times
-        pages = Pages(request["version"], files, source.decompress)
+        decompress = source.decompress if request["version"] >= 16 else images.decompress
+        pages = Pages(request["version"], files, decompress)
         findings = Findings(live, request["since"], request["until"])
         gaps = _read(source, names, Search(request["version"], pages, findings))
         if not pages.has_missed_a_file:

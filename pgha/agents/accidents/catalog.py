@@ -82,7 +82,7 @@ class Pages:
         catalog, pages = self.files[first.file[1]], self._pages[first.file]
         for block in blocks:
             if block.image:
-                page = self._decompress(record, block) if block.is_compressed else block.page
+                page = self._decompress(record, block) if block.compression else block.page
                 pages[block.number] = records.rows_of(page)
         if record.kind not in (INSERT, DELETE, UPDATE, HOT_UPDATE, INPLACE):
             return None

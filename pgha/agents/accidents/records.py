@@ -74,13 +74,14 @@ class Block(NamedTuple):
     """A page that a record changes.
 
     + image: of the page after the change, without its free space at `hole`; may be empty
+    + compression: the flag of the image's method, or 0
     """
 
     file: File
     fork: int
     number: int
     hole: int
-    is_compressed: bool
+    compression: int
     image: bytes
     data: bytes
 
@@ -120,7 +121,7 @@ def parse(raw: bytes, lsn: int) -> Record:
             at += 12
         (number,) = unpack_from("=I", raw, at)
         at += 4
-        header = (file, flags & FORK, number, hole, bool(image_flags & COMPRESSED))
+        header = (file, flags & FORK, number, hole, image_flags & COMPRESSED)
         headers.append((header, image_size, size))
         payload += image_size + size
     blocks = []

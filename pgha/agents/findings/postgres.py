@@ -14,14 +14,14 @@ from .model import Finding, Settings
 # No parameter, function or login trigger of a database's owner applies to this superuser. The
 # timeouts keep it from joining a queue for a lock that it should report.
 OPTIONS = {
-    "role": "none", "search_path": "pg_catalog", "event_triggers": "off",
-    "lock_timeout": "1s", "statement_timeout": "20s", "transaction_timeout": "0",
+    "role": "none", "search_path": "pg_catalog", "lock_timeout": "1s", "statement_timeout": "20s",
     "idle_session_timeout": "0", "exit_on_error": "off", "client_min_messages": "warning",
     "default_transaction_isolation": r"read\ committed", "standard_conforming_strings": "on",
     "DateStyle": "ISO", "IntervalStyle": "postgres", "TimeZone": "UTC", "lc_messages": "C",
     "jit": "off", "max_parallel_workers_per_gather": "0", "timescaledb.disable_load": "on",
     "log_statement": "none", "log_min_duration_statement": "-1", "pg_stat_statements.track": "none",
 }  # fmt: skip
+SINCE_17 = {"event_triggers": "off", "transaction_timeout": "0"}
 CONNECT_SECONDS, SCRIPT_SECONDS = 5, 60
 
 
@@ -43,11 +43,13 @@ def run(
         "PGAPPNAME": "pgha-findings",
         "PGCLIENTENCODING": "UTF8",
         "PGCONNECT_TIMEOUT": str(CONNECT_SECONDS),
-        "PGOPTIONS": " ".join(f"-c {name}={value}" for name, value in OPTIONS.items()),
     }
     try:
         # The running server's directory, which a major upgrade changes before the next deploy.
         server = Path(settings.data_dir, "postmaster.opts").read_text().partition(" ")[0]
+        version = int(Path(settings.data_dir, "PG_VERSION").read_text())
+        options = OPTIONS | (SINCE_17 if version >= 17 else {})
+        environment["PGOPTIONS"] = " ".join(f"-c {name}={value}" for name, value in options.items())
         return subprocess.run(
             [Path(server).with_name(command[0]), "-w", *command[1:]], env=environment | variables,
             input=script, capture_output=True, encoding="utf-8", errors="replace", timeout=seconds,

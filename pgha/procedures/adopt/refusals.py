@@ -9,7 +9,7 @@ from pgha.procedures.adopt import OldHost, OldServer, clients
 from pgha.procedures.adopt.settings import beside_backups
 from pgha.systems.platforms import Platform
 
-OLDEST = 17
+OLDEST = 15
 IMPORT = "Deploy a new cluster, and move the databases with `pgha import`."
 INSTEAD = "You can also move the databases to a new cluster with `pgha import`."
 

@@ -30,7 +30,7 @@ from pgha.safety import leader
 from pgha.secrets import Secrets
 from pgha.systems import versions
 from pgha.tasks import command, option
-from pgha.text import fields
+from pgha.text import fields, some
 
 # Stopping PostgreSQL and Patroni, starting both, and HAProxy's health checks.
 OTHER_SECONDS = 10
@@ -140,6 +140,12 @@ def _title(node: Node, plan: MajorPlan) -> str:
 def _require_upgradable(node: Node, primary: str) -> str:
     """Return the system identifier; refuse what pg_upgrade would find only after the stop."""
     server = readable(read(UpgradableServer, on=primary, **node.server), "PostgreSQL's state")
+    if node.platform.postgresql_version < 17 and server["replication"]:
+        raise ClusterError(
+            f"cannot upgrade: {some(server['replication'])} would lose their position, which"
+            " pg_upgrade keeps only from PostgreSQL 17 on",
+            "Drop them, and create them again after the upgrade.",
+        )
     if server["idle_slots"]:
         raise ClusterError(
             f"cannot upgrade: no subscriber reads the replication slot {server['idle_slots'][0]}",
