@@ -120,6 +120,7 @@ WHERE CASE CASE collprovider WHEN 'd' THEN datlocprovider ELSE collprovider END
 """
 
 
+LINKED_WAL = "has its WAL in another directory, but postgresql_wal_dir is not set"
 _PROGRESS = f"""
 echo "plan $(cat {WORK}/plan 2>/dev/null)"
 echo "state $(cat {WORK}/state 2>/dev/null)"
@@ -129,9 +130,9 @@ echo "patroni $(systemctl is-active patroni 2>/dev/null)"
 echo "version $(as_owner cat $data/PG_VERSION 2>/dev/null)"
 if as_owner mountpoint -q $data 2>/dev/null || as_owner test -L $data; then
   echo obstacle is a mount point or a link
-elif as_owner mountpoint -q $data/pg_wal 2>/dev/null || as_owner test -L $data/pg_wal; then
-  echo obstacle has its WAL in another directory
 elif [ -n "$(as_owner ls -A $data/pg_tblspc/ 2>/dev/null)" ]; then echo obstacle has tablespaces
+elif as_owner test -L $data/pg_wal; then echo obstacle {LINKED_WAL}
+elif as_owner mountpoint -q $data/pg_wal 2>/dev/null; then echo obstacle has a mount point as pg_wal
 fi
 """.strip()
 

@@ -39,7 +39,8 @@ secrets_command = ""
 # --- PostgreSQL --------------------------------------------------------------------------------
 postgresql_version = 18                     # To change it later, run `pgha upgrade --major`.
 postgresql_port = 5432                      # PostgreSQL listens here. Clients use HAProxy's ports.
-postgresql_data_dir = "/data/pgdata"        # It must not be a mount point: restores rename it.
+postgresql_data_dir = "/data/pgdata"        # If it is a mount point, the data is in pgdata/ there.
+postgresql_wal_dir = None                   # WAL is kept here, on a disk of its own.
 postgresql_min_free_mib = 2048              # Deploys refuse a new host with less free disk space.
 postgresql_max_slot_wal_keep_mib = 4096     # A replication slot retains at most this much WAL.
 # Each member verifies all its pages at these times: an OnCalendar expression, or "" for never.

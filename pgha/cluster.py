@@ -19,6 +19,7 @@ SSH_PORT = 22
 SOCKET_DIR = "/run/postgresql"
 ARCHIVE_GET = "/usr/local/bin/pgha-archive-get"
 CREATE_REPLICA = "/usr/local/bin/pgha-create-replica"
+WAL_DIRECTORY = "/usr/local/bin/pgha-wal-directory"
 # `pgbackrest check` rejects an archive_command that does not contain "pgbackrest".
 ARCHIVE_PUSH = "/usr/local/bin/pgha-pgbackrest-push"
 # For root: etcdctl with the host's certificate and etcd's root password.
@@ -121,6 +122,11 @@ class Cluster(Settings):
         With this number, one member has every acknowledged commit after the loss of a minority.
         """
         return max(1, (len(self.promotable_members) - 1) // 2) if self.has_gate else 0
+
+    @property
+    def wal_script(self) -> str:
+        """Return the script that moves and removes WAL, or "" if that is in the data directory."""
+        return WAL_DIRECTORY if self.postgresql.wal_dir else ""
 
     @property
     def stanza(self) -> str:

@@ -85,6 +85,10 @@ CHECKS = (
     Check("backup_verify", "pgbackrest", "first", backups.collect_results, backups.backup_verify),
     Check("restore_test", "pgbackrest", "first", backups.collect_results, backups.restore_test),
     Check("disk_space", "", "all", hosts.collect_disk_space, hosts.disk_space),
+    Check(
+        "wal_disk", "postgres", "all", placement.collect_wal_disk, placement.wal_disk,
+        is_optional=True,
+    ),
     Check("firewall", "", "all", firewall.collect, firewall.evaluate),
     Check("selinux", "", "all", hosts.collect_denials, hosts.denials, is_optional=True),
     Check("ca", "", "first", tls.collect_ca, tls.ca),

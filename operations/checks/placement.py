@@ -1,7 +1,8 @@
-"""Whether the primary is in its zone, and delayed replicas keep their distance."""
+"""Whether the primary is in its zone, the WAL on its disk, and a delayed replica on time."""
 
 from collections.abc import Mapping, Sequence
 
+from facts.disks import Mounts, WalMounts
 from facts.postgresql import ReplayIsOverdue
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.patroni.dynamic_config import read_members
@@ -11,6 +12,7 @@ from pgha.cluster import Cluster, Node
 from pgha.safety import PatroniMember, leader
 from pgha.secrets import Secrets
 from pgha.tasks import command
+from pgha.text import listed
 from pgha.wal import format_size
 
 
@@ -62,3 +64,29 @@ def delay(_: Cluster, replicas: Mapping[str, tuple[int, bool]]) -> CheckResult |
         ],
         "Look at the checks of the archive, and at `pgha logs`. `pgha reinit` re-creates it.",
     )
+
+
+def collect_wal_disk(node: Node, _: Secrets) -> object:
+    data_dir, wal_dir = node.cluster.postgresql.data_dir, node.cluster.postgresql.wal_dir
+    return (wal_dir and read(WalMounts, data_dir=data_dir, wal_dir=wal_dir)) or NOTHING
+
+
+def wal_disk(cluster: Cluster, members: Mapping[str, Mounts]) -> CheckResult | None:
+    """The WAL of each member is on the disk of `postgresql_wal_dir`, apart from its data.
+
+    It runs only with this setting, and only warns.
+    Do: See "Disks" in docs/layout.md.
+    """
+    if not members:
+        return None
+    path = cluster.postgresql.wal_dir
+    if unmoved := [name for name, on in members.items() if on["pg_wal"] != on["wal_dir"]]:
+        return CheckResult(
+            "warning",
+            f"the WAL of {listed(unmoved)} is not in {path}",
+            "Run `sudo systemctl restart patroni` there, one member at a time and on no primary.",
+        )
+    if shared := [name for name, on in members.items() if on["wal_dir"] in (on["data"], "/")]:
+        problem = f"{path} on {listed(shared)} has no disk of its own"
+        return CheckResult("warning", problem, "Look at `findmnt` and /etc/fstab there.")
+    return CheckResult("ok", f"the WAL of {listed([*members])} is on the disk of {path}")

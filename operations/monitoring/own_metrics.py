@@ -22,7 +22,7 @@ def written_directories(node: Node) -> list[str]:
     cluster = node.cluster
     paths = ["/etc", "/var/lib", "/var/log"]
     if node.is_postgres:
-        paths += [cluster.postgresql.data_dir, SPOOL]
+        paths += [*cluster.postgresql.directories.values(), SPOOL]
     if node.is_etcd:
         paths.append(cluster.etcd.data_dir)
     if node.takes_backups:

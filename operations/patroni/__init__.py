@@ -31,7 +31,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
         site.install(node=node)
     early_failover.install(node=node)
     members.configure(node=node, secrets=secrets)
-    selinux.label(node.platform, {node.cluster.postgresql.data_dir: selinux.DATABASE})
+    directories = node.cluster.postgresql.directories.values()
+    selinux.label(node.platform, dict.fromkeys(directories, selinux.DATABASE))
     is_first = run.first_of(node.cluster.postgres_members)
     if is_first:
         dynamic_config.reconcile(node=node)

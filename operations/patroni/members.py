@@ -12,7 +12,7 @@ from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
 from facts.postgresql import ProcessedBytes
 from operations import Commands, operation, packages
-from operations.patroni import early_failover, site
+from operations.patroni import early_failover, site, wal_directory
 from operations.util import files
 from operations.util.files import Directory, File
 from operations.util.reading import read
@@ -165,6 +165,7 @@ def desired_files(node: Node, secrets: Secrets, has_gate: bool) -> list[File | D
     wait_new_leader = files.render("patroni/pgha-wait-new-leader.j2", etcdctl=ETCDCTL, key=key)
     return [
         Directory(cluster.postgresql.data_dir, "postgres", "postgres", "700"),
+        *wal_directory.desired_files(node),
         File(
             PG_REWIND,
             files.render("patroni/pgha-pg-rewind.j2", bin=node.platform.postgresql_bin),
@@ -180,6 +181,8 @@ def desired_files(node: Node, secrets: Secrets, has_gate: bool) -> list[File | D
                 port=cluster.postgresql.port,
                 wait_new_leader=WAIT_NEW_LEADER,
                 data_dir=cluster.postgresql.data_dir,
+                wal_dir=cluster.postgresql.wal_dir,
+                wal_script=cluster.wal_script,
                 fence=fence.FILE,
                 early_failover=early_failover.UNIT,
                 has_gate=has_gate,
@@ -206,7 +209,7 @@ def _patroni_config(node: Node, secrets: Secrets, has_gate: bool) -> File:
         own_parameters=member_config.parameters(node),
         socket_dir=SOCKET_DIR,
         create_replica=CREATE_REPLICA,
-        pg_rewind=PG_REWIND,
+        programs={"pg_rewind": PG_REWIND, **wal_directory.wrappers(cluster)},
         pg_hba=pg_hba(cluster),
         pg_ident=pg_ident(cluster),
         watchdog="off" if node.in_container else "automatic",

@@ -59,6 +59,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         site_config=site.CLIENT_CONFIG,
         curl=PATRONI_CURL,
         rest_url=cluster.rest_url(node.host),
+        wal_script=cluster.wal_script,
     )
     config = _database_config(node, secrets, [*repositories.by_number(cluster)], SPOOL)
     desired: list[File | Directory] = [

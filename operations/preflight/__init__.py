@@ -17,6 +17,7 @@ from operations.preflight import (
     bucket,
     changes,
     data,
+    disks,
     environment,
     other_software,
     reads,
@@ -134,6 +135,7 @@ def _refuse_unsafe(node: Node, applied: Record, new: Secrets) -> None:
         directory = _read(data.request(node))
         site.refuse_deploy(node, load_secrets(), directory["data"] == "cluster")
         data.refuse(node, directory, applied)
+        disks.refuse_wal_dir(node, has_data=directory["data"] == "cluster")
         databases.refuse_unsafe(node, load_secrets())
     if run.options().rotates:
         _refuse_missing_members(node)

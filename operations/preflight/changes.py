@@ -132,6 +132,12 @@ def _repositories(applied: Record) -> list[str] | None:
     return None if others is None else [bucket.url_in(applied), *(each["name"] for each in others)]
 
 
+def applied_setting(node: Node, name: str) -> Any:
+    """Return the value that this host has applied, or else another one; None if there is none."""
+    records = (_read(node, member.name) for member in (node.host, *node.cluster.hosts))
+    return next((each.settings[name] for each in records if each and name in each.settings), None)
+
+
 def record_of_another_host(node: Node) -> Record:
     """Return the first record of the others, or an empty one."""
     for member in node.cluster.hosts:
@@ -149,7 +155,7 @@ def add_hardware(node: Node, own: Record) -> Node:
     applied = own.hardware or record_of_another_host(node).hardware
     hardware = Hardware(**applied) if applied else None
     active, members = run.active_hosts(), node.cluster.promotable_members
-    path = node.cluster.postgresql.data_dir
+    path = node.cluster.postgresql.wal_dir or node.cluster.postgresql.data_dir
     measured = [read(HostHardware, on=m.name, path=path) for m in members if m.name in active]
     if node.host.is_dedicated:
         node = replace(node, hardware=readable(read(HostHardware, path=path), "the hardware"))

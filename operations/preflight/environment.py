@@ -119,7 +119,7 @@ def _directories(node: Node) -> dict[str, str]:
     if node.is_etcd:
         directories["etcd_data_dir"] = cluster.etcd.data_dir
     if node.is_postgres:
-        directories["postgresql_data_dir"] = cluster.postgresql.data_dir
+        directories |= cluster.postgresql.directories
     if node.takes_backups:
         for path in repositories.local_directories(cluster):
             is_main = path == cluster.pgbackrest.repository_path

@@ -15,7 +15,7 @@ from facts.patroni import PatroniStatus
 from facts.together import Request
 from facts.unfinished import OpenImports, Unfinished
 from operations import run
-from operations.preflight import changes, hosts, lock, site
+from operations.preflight import changes, disks, hosts, lock, site
 from operations.util import connection
 from operations.util.errors import report_errors
 from operations.util.reading import read, read_together
@@ -92,6 +92,9 @@ def _pass(more: More, leaving: Sequence[Host], drops_unfit: bool) -> None:
     if task.locks:
         lock.take([each for each in found.leaving if each.is_etcd])
     _look(found, more)
+    if found.nodes and disks.needs_subdirectory(next(iter(found.nodes.values()))):
+        found.nodes = {name: disks.in_subdirectory(node) for name, node in found.nodes.items()}
+        _look(found, more)
     obstacles = task.obstacles(found.present)
     for finding in found.findings:
         if finding.state & obstacles:
@@ -114,12 +117,12 @@ def _on_each(names: Iterable[str], function: Callable[[str], T]) -> dict[str, T 
 
 def _look(found: Survey, more: More) -> None:
     """Add what is unusual. This reads each host with one command, and only what matters."""
-    task, cluster, nodes = run.task(), run.cluster(), found.nodes
+    task, nodes = run.task(), found.nodes
     matters = ANY if task.name == "status" else ~task.runs_in
     live = _live_requests(nodes) if matters & OUTAGES else {}
 
     def look(name: str) -> object:
-        work: Request = Unfinished, {"data_dir": cluster.postgresql.data_dir}
+        work: Request = Unfinished, {"data_dir": nodes[name].cluster.postgresql.data_dir}
         own = [changes.request(nodes[name]), *more(nodes[name]), *live.get(name, ())]
         return (read_together([work, *own]) or [None])[0]
 

@@ -85,7 +85,7 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
         ],
         archive=f"archive/{cluster.stanza}/{backups['version']}-{backups['database']}",
         pg_waldump=f"{node.platform.postgresql_bin}/pg_waldump",
-        pg_control=_control_file(cluster, backups["system"]),
+        pg_control=_control_file(backups["system"]),
         version=backups["version"], segments=pitr.segments_of(archive, history),
         since=question.since, until=question.until, catalog=catalog,
     )  # fmt: skip
@@ -120,10 +120,10 @@ def _from_replica(fact: type[EachDatabase[list[Any]]]) -> list[list[Any]]:
     return []
 
 
-def _control_file(cluster: Cluster, system: str) -> str:
+def _control_file(system: str) -> str:
     """Return pg_control of a member with a system identifier, which is its first field."""
-    for name in (name for name, node in preflight.survey().nodes.items() if node.is_postgres):
-        content = read(ControlFile, name, data_dir=cluster.postgresql.data_dir) or ""
+    for node in (node for node in preflight.survey().nodes.values() if node.is_postgres):
+        content = read(ControlFile, node.name, data_dir=node.cluster.postgresql.data_dir) or ""
         if str(int.from_bytes(base64.b64decode(content)[:8], "little")) == system:
             return content
     raise ClusterError(

@@ -4,6 +4,7 @@ Rules between hosts are here; those between settings of one component are in pgh
 """
 
 from collections.abc import Iterable, Mapping
+from itertools import combinations
 from typing import Any, TypeVar
 
 from pydantic import ValidationError
@@ -204,12 +205,12 @@ def _check_ports(cluster: Cluster, host: Host) -> None:
 
 
 def _check_data_directories(cluster: Cluster) -> None:
-    etcd, data = f"{cluster.etcd.data_dir}/", f"{cluster.postgresql.data_dir}/"
-    if etcd.startswith(data) or data.startswith(etcd):
-        raise ClusterError(
-            f"etcd_data_dir ({etcd[:-1]}) and postgresql_data_dir ({data[:-1]}) overlap",
-            "Use separate directories, because they belong to different users.",
-        )
+    paths = {"etcd_data_dir": cluster.etcd.data_dir, **cluster.postgresql.directories}
+    for (name, path), (other_name, other) in combinations(paths.items(), 2):
+        if f"{path}/".startswith(f"{other}/") or other.startswith(f"{path}/"):
+            raise ClusterError(
+                f"{name} ({path}) and {other_name} ({other}) overlap", "Use separate directories."
+            )
 
 
 def _check_repositories(cluster: Cluster) -> None:

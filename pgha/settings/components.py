@@ -146,6 +146,9 @@ class Postgresql(Component, prefix="postgresql_", group="postgres", effect=Effec
     version: Annotated[Literal[15, 16, 17, 18, 19], Effect.FIXED] = Field(description="15 to 19")
     port: FixedPort
     data_dir: FixedPath
+    wal_dir: Annotated[AbsolutePath | None, Effect.NEXT_START] = Field(
+        description="an absolute path with at least two levels, such as /wal/pgwal, or None"
+    )
     min_free_mib: Annotated[int, Effect.LATER] = Field(
         ge=0, description="a number of MiB, 0 or more"
     )
@@ -168,6 +171,12 @@ class Postgresql(Component, prefix="postgresql_", group="postgres", effect=Effec
     packages: Annotated[tuple[Package, ...], Effect.LATER] = Field(
         description='a list of packages, such as ["postgresql-18-hypopg"]'
     )
+
+    @property
+    def directories(self) -> dict[str, str]:
+        """Return the directories of the data and of the WAL, by setting."""
+        wal = {"postgresql_wal_dir": self.wal_dir} if self.wal_dir else {}
+        return {"postgresql_data_dir": self.data_dir, **wal}
 
 
 class Haproxy(Component, prefix="haproxy_", group="haproxy", effect=Effect.RELOAD):

@@ -22,6 +22,7 @@ class Effect(StrEnum):
         " switchover"
     )
     PRIMARY = "moves the primary if it is in another zone, with one switchover"
+    NEXT_START = "takes effect when PostgreSQL next starts with Patroni's service"
     CONFIRMED = "needs an option, which the error message names"
     FIXED = "is refused"
 

@@ -21,7 +21,7 @@ class Hardware:
     """The hardware that all database hosts have at least.
 
     + memory_mib: or the limit of the control group, if that is lower
-    + disk_mib: size of the file system with the data directory
+    + disk_mib: size of the file system with the WAL
     """
 
     memory_mib: int

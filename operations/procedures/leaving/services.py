@@ -19,6 +19,7 @@ from operations.procedures.restore.tables import LOAD_UNIT
 from operations.procedures.restore.tables import UNIT as DUMP_UNIT
 from operations.util import files
 from operations.util.errors import readable
+from operations.patroni import wal_directory
 from operations.util.reading import read
 from pgha.cluster import Node
 
@@ -77,6 +78,8 @@ def data_directories(node: Node, parts: Collection[str]) -> list[str]:
         data = read(DataDirectory, fresh=True, path=path, patroni_config=platform.patroni_config)
         if readable(data, path)["managed"]:
             patterns += [path, *(f"{path}{suffix}" for suffix in BESIDE_DATA)]
+            if wal_dir := cluster.postgresql.wal_dir:
+                patterns.append(f"{wal_dir}/{wal_directory.PREFIX}*")
     if platform.etcd_environment in present:  # preflight has compared its directory
         patterns.append(f"{cluster.etcd.data_dir}/member")
     if any("/pgha-check@" in path for path in present):

@@ -27,6 +27,7 @@ from operations.procedures.restore.plan import (
 )
 from operations.procedures.restore.recover import SCRIPT, UNIT
 from operations.util import units
+from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import retry
@@ -136,6 +137,7 @@ def remove_plan(cluster: Cluster) -> StringCommand:
     return StringCommand(
         f"{AS_OWNER}systemctl stop 'pgha-restore@*.service' && as_owner rm -f",
         QuoteString(f"{work}/plan"), "&& rm -f", UNIT, SCRIPT, "&& systemctl daemon-reload",
+        *wal_directory.and_remove(cluster, restored_dir(cluster)),
         "&& as_owner rm -rf", QuoteString(restored_dir(cluster)), QuoteString(work),
     )  # fmt: skip
 
@@ -167,6 +169,8 @@ def report(node: Node, plan: RestorePlan) -> list[str]:
     ]
     if keepers:
         rows.append(("old data", f"{old_data} on {', '.join(keepers)}, until you remove it"))
+        if cluster.postgresql.wal_dir:
+            rows.append(("old WAL", "where its pg_wal links to; remove that with it"))
         rows.append(("to undo", f"{command('restore --undo', target=plan.stamp)}"))
     target = "" if plan.is_undo else f" to {plan.target}"
     return [

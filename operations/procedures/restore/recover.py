@@ -24,6 +24,7 @@ from operations.procedures.restore.plan import (
 )
 from operations.util import files, units
 from operations.util.files import Directory, File
+from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import wait_until
@@ -66,6 +67,7 @@ def write_plan(node: Node, plan: RestorePlan) -> Commands:
         leftovers = [QuoteString(f"{work}/{name}") for name in ("mark", "log", "now")]
         yield StringCommand(
             f"{AS_OWNER}systemctl stop 'pgha-restore@*.service' && as_owner rm -f", *leftovers,
+            *wal_directory.and_remove(node.cluster, restored_dir(node.cluster)),
             "&& as_owner rm -rf", QuoteString(restored_dir(node.cluster)),
         )  # fmt: skip
         changed = desired
@@ -174,6 +176,7 @@ def script_files(
         work=work_dir(cluster),
         run="/run/pgha-restore",
         directory=plan.source,
+        wal_script=cluster.wal_script,
         stanza=plan.origin or cluster.stanza,
         config=SOURCE_CONFIG if plan.origin else "",
         port=cluster.postgresql.port,

@@ -32,6 +32,7 @@ class Settings:
     + as_owner: the shell functions of facts/as_owner.py
     + files: those that name PostgreSQL's programs
     + old_keys: those in etcd that describe the old data
+    + wal_script: pgha-wal-directory, if the WAL has a disk of its own
     """
 
     name: str
@@ -54,6 +55,7 @@ class Settings:
     as_owner: str
     files: list[str]
     old_keys: list[str]
+    wal_script: str = ""
 
 
 class Member:

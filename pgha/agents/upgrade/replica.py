@@ -24,6 +24,8 @@ def run(member: Member) -> None:
         # This replica must not win the first election: it lacks the statistics.
         member.wait(lambda: member.rest(given.primary, "leader"))
         member.start_new_data()
+        if given.wal_script:
+            member.postgres(given.wal_script, "remove", given.old_data)
         member.as_owner("rm", "-rf", given.old_data)
 
 

@@ -14,6 +14,7 @@ from operations.pgbouncer import PAUSE_UNIT
 from operations.procedures import switchover
 from operations.procedures.upgrade.major import scripts
 from operations.util import files, units
+from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.wait import wait_until
 from pgha.cluster import Node
@@ -133,6 +134,7 @@ def _remove_command(node: Node) -> StringCommand:
     return StringCommand(
         f"{AS_OWNER}{{ systemctl disable --now {UNIT}; systemctl reset-failed {UNIT}; true; }}",
         "2>/dev/null",
+        *wal_directory.and_remove(cluster, scripts.old_data(cluster)),
         *(word for path in paths for word in ("&& as_owner rm -rf", QuoteString(path))),
         "&& rm -f", scripts.UNIT_FILE, scripts.SCRIPT, scripts.PG_UPGRADE, scripts.PASSFILE,
         f"&& systemctl daemon-reload && rm -rf {WORK} /run/pgha-upgrade",

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from datetime import UTC, datetime
 
-from facts.upgrades import ChangedRows, UpgradableServer
+from facts.upgrades import LINKED_WAL, ChangedRows, UpgradableServer
 from operations import packages, preflight, record, run
 from operations.postgresql import unlogged
 from operations.preflight.confirm import require_confirmation
@@ -108,7 +108,7 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
     cluster, old = node.cluster, node.platform.postgresql_version
     primary = readiness.require_ready(node, "upgrade")
     for name, progress in _all_progress(node).items():
-        if progress.obstacle:
+        if progress.obstacle not in ("", LINKED_WAL if cluster.postgresql.wal_dir else ""):
             raise ClusterError(
                 f"cannot upgrade: {cluster.postgresql.data_dir} on {name} {progress.obstacle}",
                 'See "Limits" in docs/upgrades.md.',

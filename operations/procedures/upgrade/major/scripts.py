@@ -8,6 +8,7 @@ from facts.as_owner import AS_OWNER
 from operations.patroni.early_failover import HAS_PYTHON
 from operations.patroni.members import PG_REWIND
 from operations.procedures.restore.members import KEYS
+from operations.patroni import wal_directory
 from operations.util import files
 from operations.util.files import Directory, File
 from pgha.agents import early_failover, upgrade
@@ -99,5 +100,9 @@ def _settings(old: Node, secrets: Secrets, plan: MajorPlan) -> Settings:
         environment=[f"HOME={old.platform.postgres_home}", f"PGPASSFILE={PASSFILE}"],
         as_owner=AS_OWNER, old_keys=[*KEYS],
         # What names the programs, and runs before the next step of the run can write it again.
-        files=[old.platform.patroni_config, PG_REWIND, ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA],
+        files=[
+            old.platform.patroni_config, PG_REWIND, ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA,
+            *wal_directory.wrappers(cluster).values(),
+        ],
+        wal_script=cluster.wal_script,
     )  # fmt: skip

@@ -13,6 +13,7 @@ from operations.patroni.members import stop_command
 from operations.procedures.restore.members import KEYS
 from operations.procedures.upgrade.major import scripts
 from operations.procedures.upgrade.major.members import progress_of
+from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.wait import retry
 from pgha.cluster import Node
@@ -115,5 +116,5 @@ def delete_old_data(node: Node, plan: MajorPlan) -> Commands:
     data, old = node.cluster.postgresql.data_dir, scripts.old_data(node.cluster)
     yield StringCommand(
         f"{AS_OWNER}as_owner mv -T", QuoteString(data), QuoteString(old),
-        "&& as_owner rm -rf", QuoteString(old),
+        *wal_directory.and_remove(node.cluster, old), "&& as_owner rm -rf", QuoteString(old),
     )  # fmt: skip

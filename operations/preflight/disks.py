@@ -1,0 +1,65 @@
+"""Disks of their own for the data and the WAL.
+
+Restores and major upgrades rename the data directory, and need room beside it on its file system.
+So if postgresql_data_dir is a mount point, the data is in a directory there, as PostgreSQL's manual
+advises. The first deploy decides this for all members, and later runs find it in the records.
+"""
+
+from dataclasses import replace
+
+from facts.disks import DirectoryListing, WalMounts
+from operations import run
+from operations.patroni.wal_directory import PREFIX
+from operations.preflight import changes
+from operations.util.errors import readable
+from operations.util.reading import read, read_if_up
+from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.tasks import option
+from pgha.text import some
+
+SUBDIRECTORY = "pgdata"
+
+
+def needs_subdirectory(node: Node) -> bool:
+    """Return whether the data of this cluster is, or will be, one level below the setting."""
+    path = node.cluster.postgresql.data_dir
+    if applied := changes.applied_setting(node, "postgresql_data_dir"):
+        return bool(applied == f"{path}/{SUBDIRECTORY}")
+    members = node.cluster.postgres_members if run.task().locks else ()
+    listings = [*filter(None, (read_if_up(DirectoryListing, m.name, path=path) for m in members))]
+    is_unused = all({*listing["names"]} <= {SUBDIRECTORY} for listing in listings)
+    return is_unused and any(listing["is_mount"] for listing in listings)
+
+
+def in_subdirectory(node: Node) -> Node:
+    """Return a host as if the settings named the subdirectory (ClusterError)."""
+    cluster = node.cluster
+    path = f"{cluster.postgresql.data_dir}/{SUBDIRECTORY}"
+    if cluster.other:  # its runs read these settings, but not these hosts
+        raise ClusterError(
+            "postgresql_data_dir is a mount point, and the other site needs the data's own path",
+            f'Set postgresql_data_dir = "{path}", and deploy both sites. No data moves.',
+        )
+    postgresql = cluster.postgresql.model_copy(update={"data_dir": path})
+    return replace(node, cluster=replace(cluster, postgresql=postgresql))
+
+
+def refuse_wal_dir(node: Node, has_data: bool) -> None:
+    """Refuse a directory that something else uses, and a member without its WAL (ClusterError)."""
+    data_dir, wal_dir = node.cluster.postgresql.data_dir, node.cluster.postgresql.wal_dir
+    if not wal_dir:
+        return
+    names = readable(read(DirectoryListing, path=wal_dir), wal_dir)["names"]
+    if others := [name for name in names if not name.startswith(PREFIX)]:
+        raise ClusterError(
+            f"{wal_dir} on {node.name} holds other files: {some(others, 3)}",
+            "Set postgresql_wal_dir to a new or empty directory on that disk.",
+        )
+    mounts = readable(read(WalMounts, data_dir=data_dir, wal_dir=wal_dir), wal_dir)
+    if has_data and not (names or mounts["pg_wal"]):
+        raise ClusterError(
+            f"the WAL of {node.name} is missing in {wal_dir}",
+            f"Mount its disk. If it is lost, stop Patroni there, move {data_dir} away, and add"
+            f" {option('new_data', node.name)}.",
+        )
