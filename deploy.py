@@ -35,6 +35,7 @@ from operations import (
 from operations.patroni import logins
 from operations.procedures.leaving import remove
 from operations.secrets import save_secrets
+from operations.tls import company
 
 node, steps = preflight.check()  # refuses an unsafe run, and prints what will change
 
@@ -64,6 +65,8 @@ for secrets in host.loop(steps):  # only a new CA takes more than one step
                 haproxy.deploy(node)
                 pgbouncer.deploy(node)
                 keepalived.deploy(node)
+    if run.includes_phase("certificates"):
+        company.finish(node, secrets)
     if run.begin_phase("monitoring"):
         monitoring.deploy(node)
     if run.options().rotates:

@@ -90,9 +90,10 @@ class RoutedSessions(Fact[list[Session] | None]):
         database: str,
         times: int,
         ca_file: str = CA_FILE,
+        sslmode: str = "verify-full",
     ) -> StringCommand:
         return StringCommand(
-            "read -r PGPASSWORD; export PGPASSWORD PGCONNECT_TIMEOUT=5 PGSSLMODE=verify-full"
+            f"read -r PGPASSWORD; export PGPASSWORD PGCONNECT_TIMEOUT=5 PGSSLMODE={sslmode}"
             f" PGSSLROOTCERT={ca_file};",
             f"for attempt in $(seq {times}); do echo try; timeout 15",
             QuoteString(psql), "-XAtq -v VERBOSITY=terse -h", QuoteString(address),

@@ -273,15 +273,15 @@ class ReplicationLogin(Fact[bool]):
     """Return whether this host can open a replication connection to the primary, without a slot.
 
     + passfile: the password file that Patroni writes for PostgreSQL
+    + tls: how to verify the server, as in a connection string
     """
 
     default = bool
 
     @override
-    def command(self, psql: str, passfile: str, address: str, port: int) -> StringCommand:
+    def command(self, psql: str, passfile: str, address: str, port: int, tls: str) -> StringCommand:
         target = (
-            f"host={address} port={port} user=replicator replication=true connect_timeout=5"
-            f" sslmode=verify-full sslrootcert={CA_FILE}"
+            f"host={address} port={port} user=replicator replication=true connect_timeout=5 {tls}"
         )
         return StringCommand(
             "cd / && runuser -u postgres -- env", QuoteString(f"PGPASSFILE={passfile}"),

@@ -8,7 +8,7 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.as_owner import AS_OWNER
-from pgha.tls import CA_FILE
+from pgha.tls import CA_FILE, SERVERS_FILE
 
 # A service on a healthy host answers a local handshake much faster.
 HANDSHAKE_SECONDS = 5
@@ -65,13 +65,21 @@ class ServiceCertificates(Fact[dict[str, CertificateFiles] | None]):
 class TrustedCertificates(Fact[str | None]):
     """Return the CA certificates that a host trusts, as PEM; "" if it has no CA file yet."""
 
+    path = CA_FILE
+
     @override
     def command(self) -> StringCommand:
-        return StringCommand(f"if [ -e {CA_FILE} ]; then cat {CA_FILE}; fi; echo end")
+        return StringCommand(f"if [ -e {self.path} ]; then cat {self.path}; fi; echo end")
 
     @override
     def process(self, output: list[str]) -> str:
         return "".join(f"{line}\n" for line in output[:-1])
+
+
+class TrustedServers(TrustedCertificates):
+    """Return the same for connections to PostgreSQL; "" without the company's certificate."""
+
+    path = SERVERS_FILE
 
 
 # Prints the server's certificate from the output of s_client.

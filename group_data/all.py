@@ -184,6 +184,8 @@ verify_format = "table"                     # The results are printed as a table
 tls_certificate_days = 397
 tls_ca_days = 3650                          # A new CA is valid this long.
 tls_client_names = []                       # Clients can verify the server under these DNS names.
+tls_certificate_file = None                 # Clients get this certificate and chain of your own CA.
+tls_key_file = None                         # This is its key.
 
 # --- Packages ----------------------------------------------------------------------------------
 # Hosts get PGDG's repository with "pgdg". "distribution" uses the system's packages, and "none"

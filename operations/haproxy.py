@@ -124,7 +124,8 @@ def connect(node: Node, secrets: Secrets, address: str, port: int, times: int = 
         role=node.cluster.app.role,
         database=node.cluster.app.database,
         times=times,
-        ca_file=node.cluster.server_ca_file,
+        ca_file=node.cluster.server_verification.ca_file,
+        sslmode=node.cluster.server_verification.mode,
         _stdin=StringIO(f"{password}\n"),  # a StringIO hides its content from logs
     )
     failed = [session for session in sessions or [] if not session["address"]]

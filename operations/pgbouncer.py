@@ -82,7 +82,6 @@ def configure(node: Node) -> Commands:
     values = {
         "cluster": node.cluster,
         "address": node.host.address,
-        "ca_file": node.cluster.server_ca_file,
         "identity": ServiceIdentity(USER, node.name),
         "socket_dir": SOCKET_DIR,
         "psql": node.platform.psql,

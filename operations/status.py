@@ -237,13 +237,18 @@ def _sites(cluster: Cluster) -> list[str]:
 
 
 def _endpoints(cluster: Cluster) -> list[str]:
-    virtual_ip = cluster.haproxy.virtual_ip
+    virtual_ip, tls = cluster.haproxy.virtual_ip, cluster.tls
+    addresses = [virtual_ip] if virtual_ip else [*cluster.client_addresses]
+    trusted = f"copy {cluster.server_ca_file} from any host"
+    if tls.certificate_file:
+        addresses = [name for name in tls.client_names if "*" not in name][:1] or addresses
+        trusted = f"the root CA of {tls.certificate_file}"
     rows = [
         (
             f"postgresql://{quote(cluster.app.role)}@{address}:{port}/{database}?sslmode=verify-full",
             purpose,
         )
-        for address in ([virtual_ip] if virtual_ip else cluster.client_addresses)
+        for address in addresses
         for port, database, purpose in (
             (cluster.haproxy.rw_port, cluster.app.database, "writes (primary)"),
             (cluster.haproxy.ro_port, cluster.app.database, "reads (replicas)"),
@@ -255,7 +260,7 @@ def _endpoints(cluster: Cluster) -> list[str]:
     return [
         *table(rows),
         f"  password     the entry {cluster.app.role} in {secrets_source().name}",
-        f"  sslrootcert  copy {cluster.server_ca_file} from any host",
+        f"  sslrootcert  {trusted}",
         *(f"  live page    {_live_page(cluster, host_)}" for host_ in cluster.group("monitoring")),
     ]
 

@@ -13,7 +13,7 @@ from pgha.settings import Settings
 from pgha.settings.databases import Database
 from pgha.systems.platforms import Platform
 from pgha.systems.sizing import Hardware
-from pgha.tls import CA_FILE, SITES_FILE, ServiceIdentity
+from pgha.tls import CA_FILE, SERVERS_FILE, SITES_FILE, ServiceIdentity
 
 SSH_PORT = 22
 SOCKET_DIR = "/run/postgresql"
@@ -31,6 +31,16 @@ class App(NamedTuple):
 
     role: str
     database: str
+
+
+class Verification(NamedTuple):
+    """How libpq verifies a server. As text, this is part of a connection string."""
+
+    mode: str
+    ca_file: str
+
+    def __str__(self) -> str:
+        return f"sslmode={self.mode} sslrootcert={self.ca_file}"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -276,13 +286,36 @@ class Cluster(Settings):
             identities.append(ServiceIdentity("pgbouncer", host.name, names, reached_at))
         return tuple(identities)
 
+    @property
+    def trusts_company(self) -> bool:
+        """Return whether PostgreSQL presents the company's certificate at either site."""
+        return any(site.tls.certificate_file for site in (self, self.other) if site)
+
+    @property
+    def server_verification(self) -> Verification:
+        """Return how hosts verify PostgreSQL. The company's certificate lacks their addresses."""
+        if self.trusts_company:
+            return Verification("verify-ca", SERVERS_FILE)
+        return Verification("verify-full", self.server_ca_file)
+
+    def company_port(self, identity: ServiceIdentity) -> int | None:
+        """Return the port on which a service presents the company's certificate, if it does."""
+        ports = {"postgres": self.postgresql.port, "pgbouncer": self.pgbouncer.port}
+        return ports.get(identity.service) if self.tls.certificate_file else None
+
+    def presented_files(self, identity: ServiceIdentity) -> tuple[str, str]:
+        """Return the certificate and the key of PostgreSQL or PgBouncer for their clients."""
+        if self.company_port(identity):
+            return identity.company_file, identity.company_file
+        return identity.certificate, identity.key
+
     def tls_ports(self, identity: ServiceIdentity) -> dict[int, str]:
         """Return the ports that present the certificate of `identity` until a reload.
 
         The values are for `openssl s_client -starttls`, "" for plain TLS. etcd has none: it reads
         its certificate for each handshake.
         """
-        return {
+        ports: dict[int, str] = {
             "etcd": {},
             "postgres": {self.postgresql.port: "postgres", self.patroni.rest_port: ""},
             "pgbackrest": dict.fromkeys(self._backup_ports(self.host(identity.host)), ""),
@@ -290,6 +323,7 @@ class Cluster(Settings):
             # The other exporters read it for each connection.
             "prometheus": {PORTS["haproxy"]: ""} if self.host(identity.host).is_haproxy else {},
         }[identity.service]
+        return {port: ports[port] for port in ports if port != self.company_port(identity)}
 
     def _backup_ports(self, host: Host) -> list[int]:
         """Return the ports of pgBackRest's servers: for this cluster, and for the other site."""

@@ -22,6 +22,8 @@ DIRECTORY = "/etc/pgha"
 CA_FILE = f"{DIRECTORY}/ca.crt"
 # With a second site: the CAs of both, for the connections that can lead to either one.
 SITES_FILE = f"{DIRECTORY}/sites.crt"
+# With the company's certificate: also its root. Only connections to PostgreSQL and PgBouncer use it.
+SERVERS_FILE = f"{DIRECTORY}/servers.crt"
 # Queries the REST API of a Patroni member, and verifies the member's certificate. /etc/environment
 # may name a proxy, which is for the internet only.
 PATRONI_CURL = f"curl --silent --fail --noproxy '*' --max-time 5 --cacert {CA_FILE}"
@@ -66,6 +68,11 @@ class ServiceIdentity:
     @property
     def certificate(self) -> str:
         return f"{self.directory}/tls.crt"
+
+    @property
+    def company_file(self) -> str:
+        """The company's certificate with its chain and key, so that one rename replaces all."""
+        return f"{self.directory}/company.pem"
 
     @property
     def name(self) -> str:

@@ -93,6 +93,7 @@ CHECKS = (
     Check("selinux", "", "all", hosts.collect_denials, hosts.denials, is_optional=True),
     Check("ca", "", "first", tls.collect_ca, tls.ca),
     Check("certificates", "", "all", tls.collect_certificates, tls.certificates),
+    Check("company_tls", "", "all", tls.collect_company, tls.company_certificate, is_optional=True),
     Check("restarts", "", "all", hosts.collect_restarts, hosts.restarts),
     Check("versions", "", "all", hosts.collect_versions, hosts.versions),
 )  # fmt: skip

@@ -1,12 +1,13 @@
 """The CA and the certificates of all services are valid, and the services use them."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from math import inf
 
 from facts.tls import CertificateFiles, ServiceCertificates, TrustedCertificates
-from operations.checks.result import CheckResult, result
+from operations.checks.result import NOTHING, CheckResult, result
+from operations.tls import company
 from operations.tls.certificates import stale_ports
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
@@ -14,7 +15,8 @@ from pgha.errors import ClusterError
 from pgha.secrets import Secrets, ca_rotation
 from pgha.secrets.ca_rotation import Stage
 from pgha.tasks import command
-from pgha.tls import CA_FILE, CertificateAuthority, ServiceIdentity, days_left, mismatch, utc_now
+from pgha.text import count, some
+from pgha.tls import CA_FILE, CertificateAuthority, ServiceIdentity, days_left, end_of, mismatch, utc_now
 
 # In its last tls_certificate_days a CA signs shorter and shorter certificates. The same time again
 # is for giving the next CA to every client.
@@ -117,3 +119,36 @@ def certificates(cluster: Cluster, hosts: Mapping[str, HostCertificates]) -> Che
     if not problems and days < min(WARNING_DAYS, cluster.tls.certificate_days / 3):
         return CheckResult("warning", evidence, hint)
     return result(evidence, problems, hint)
+
+
+def collect_company(node: Node, _: Secrets) -> object:
+    """Return the certificates on this host's ports for applications."""
+    identities = filter(node.cluster.company_port, node.cluster.identities(node.host))
+    try:
+        return [*filter(None, (company.presented(node, each) for each in identities))] or NOTHING
+    except ClusterError:  # the check of the hosts reports it
+        return NOTHING
+
+
+def company_certificate(_: Cluster, hosts: Mapping[str, Sequence[str]]) -> CheckResult | None:
+    """PostgreSQL and PgBouncer present the certificate in `tls_certificate_file`.
+
+    It runs only with this setting, and warns 30 days before a certificate of the chain expires.
+    Do: See "Your company's certificate" in docs/layout.md.
+    """
+    try:
+        chain = company.chain() if hosts else None
+    except ClusterError as error:
+        return CheckResult("warning", error.problem, error.hint)
+    if chain is None:
+        return None
+    end = min(chain.end, *(end_of(each) for shown in hosts.values() for each in shown))
+    hint = f"Put a new certificate into {chain.path}, and deploy. Replicas verify it, too."
+    if end <= utc_now():
+        return CheckResult("failed", f"expired on {end:%Y-%m-%d}", hint)
+    if others := [name for name, shown in hosts.items() if {*shown} != {chain.server}]:
+        problem = f"{chain.path} is not the certificate on {some(others)}"
+        return CheckResult("warning", problem, f"Run `{command('deploy')}`.")
+    days = (end - utc_now()).days
+    evidence = f"expires in {count(days, 'day')}"
+    return CheckResult("warning", evidence, hint) if days < WARNING_DAYS else CheckResult("ok", evidence)

@@ -44,6 +44,7 @@ def check_replication(node: Node) -> None:
                 passfile=f"{node.platform.postgres_home}/.pgpass_patroni",
                 address=node.cluster.host(primary.name).address,
                 port=node.cluster.postgresql.port,
+                tls=str(node.cluster.server_verification),
             )
         )
 

@@ -24,7 +24,7 @@ from pgha.postgres import access, member_config, patroni_config
 from pgha.postgres.patroni_config import dynamic_configuration, new_parameters
 from pgha.postgres.requirements import require_for_data, require_memory
 from pgha.systems import extensions
-from pgha.tls import CA_FILE
+from pgha.tls import CA_FILE, ServiceIdentity
 
 _tested = per_run(set[str])
 """The hosts whose parameters need no further test in this run."""
@@ -93,6 +93,9 @@ def require_start(
     bin_dir, port = node.platform.postgresql_bin, node.cluster.postgresql.port
     if "ssl_ca_file" in parameters:  # a later phase writes the file with the CAs of two sites
         parameters = {**parameters, "ssl_ca_file": CA_FILE}
+    if "ssl_cert_file" in parameters:  # and the one with the company's certificate
+        own = ServiceIdentity("postgres", name)
+        parameters = {**parameters, "ssl_cert_file": own.certificate, "ssl_key_file": own.key}
     if name == node.name:
         parameters = {**parameters, **member_config.parameters(node)}
     script = start_script(

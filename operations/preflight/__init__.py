@@ -32,6 +32,7 @@ from operations.secrets import (
     secrets_are_new,
     secrets_to_deploy,
 )
+from operations.tls import company
 from operations.util import files
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read
@@ -87,6 +88,7 @@ def check() -> tuple[Node, list[Secrets]]:
     # This host would reject certificates of an expired CA, or from the future.
     require_same_time(node.name, node.clock_ahead)
     ca_rotation.check(steps[0].ca, utc_now())
+    company.refuse(node)
     repositories.require_keys(node.cluster, steps[0])
     clones.require_keys(node.cluster, steps[0])
     if node.takes_backups and run.includes_phase("pgbackrest") and run.task() is not RENEWAL:

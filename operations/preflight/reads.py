@@ -11,7 +11,7 @@ from facts.patroni import PatroniCluster, PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
 from facts.postgresql import MonitoringRole, PoolerAccess, RestartParameters, StoredVerifiers
 from facts.ssh import SshKeys
-from facts.tls import Handshakes, ServiceCertificates
+from facts.tls import Handshakes, ServiceCertificates, TrustedServers
 from facts.together import Request
 from operations import packages, run
 from operations.patroni import dynamic_config, limits
@@ -31,6 +31,7 @@ def of_a_deploy(node: Node) -> list[Request]:
         known_files(),
         packages.request(node),
         (ServiceCertificates, {"directories": directories}),
+        (TrustedServers, {}),
     ]
     requests += [
         (Handshakes, {"address": address, "directory": identity.directory, "ports": ports})

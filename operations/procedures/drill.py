@@ -19,6 +19,7 @@ from chaos.catalogue import FAULTS, Fault
 from chaos.target import PowerAction, Target, TargetError
 from operations import operation, run
 from operations.util.errors import report_errors
+from operations.tls import company
 from operations.util.screen import say
 from pgha import PROJECT
 from pgha.cluster import Cluster, Node
@@ -141,13 +142,13 @@ def _run_trials(
 def _load_plan(target: Target, secrets: Secrets, folder: Path) -> LoadPlan:
     """Return clients that write from this machine as the application."""
     certificate = folder / "ca.crt"
-    certificate.write_text(secrets.ca_certificate)
+    certificate.write_text("".join([secrets.ca_certificate, *company.roots()]))
     return LoadPlan(
         login={
             "user": target.cluster.app.role,
             "dbname": target.cluster.app.database,
             "password": secrets.role(target.cluster.app.role),
-            "sslmode": "verify-full",
+            "sslmode": target.cluster.server_verification.mode,
             "sslrootcert": str(certificate),
         },
         write=(target.client_address, target.cluster.haproxy.rw_port),

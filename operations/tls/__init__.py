@@ -5,7 +5,7 @@ from pyinfra import host
 from facts.patroni import PatroniStatus
 from operations import haproxy, run
 from operations.patroni import members
-from operations.tls import certificates
+from operations.tls import certificates, company
 from operations.util.reading import read
 from operations.util.run_state import once
 from pgha.cluster import Cluster, Node
@@ -20,14 +20,22 @@ def deploy(node: Node, secrets: Secrets) -> None:
     hosts reject the new ones, it stops at the first replica, and writes continue.
     """
     options = run.options()
-    if not (options.ca or options.renew):
+    if options.ca or options.renew:
+        _update_in_turn(node, secrets, renew=options.renew is not None)
+    else:
         _update(node, secrets)
-        return
+    company.renew(node)
+    if node.cluster.monitors:
+        chain = company.chain()
+        certificates.publish_expiry(node=node, company_end=chain.end if chain else None)
+
+
+def _update_in_turn(node: Node, secrets: Secrets, renew: bool) -> None:
     hosts, healthy = _hosts_in_turn(node.cluster)
     for member in host.loop(hosts):
         run.barrier(f"certificates: {member.name}")
         if member.name == node.name:
-            _update(node, secrets, renew=options.renew is not None)
+            _update(node, secrets, renew)
             if node.name in healthy:
                 members.wait_healthy(node=node)
         if member.name in healthy:
@@ -38,10 +46,9 @@ def deploy(node: Node, secrets: Secrets) -> None:
 
 def _update(node: Node, secrets: Secrets, renew: bool = False) -> None:
     certificates.issue(node=node, secrets=secrets, renew=renew)
+    company.prepare(node, secrets)
     if node.cluster.identities(node.host):
         certificates.reload_services(node=node)
-    if node.cluster.monitors:
-        certificates.publish_expiry(node=node)
 
 
 @once

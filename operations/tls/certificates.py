@@ -5,6 +5,7 @@ connection of this run, and gets the certificate back.
 """
 
 from collections.abc import Sequence
+from datetime import datetime
 from zlib import crc32
 
 from pyinfra import host
@@ -42,6 +43,7 @@ UNITS = {
     "postgres": "patroni.service",
     "prometheus": "haproxy.service",
 }
+RELOAD_PGBOUNCER = "{ ! systemctl -q is-active pgbouncer || systemctl reload pgbouncer; }"
 
 
 @operation("Issue certificates")
@@ -102,17 +104,17 @@ def reload_services(node: Node) -> Commands:
     if not stale:
         host.noop("services present their current certificates")
     for identity in stale:
-        yield _reload(node.cluster, identity)
+        yield reload_command(node.cluster, identity)
         try:
             _wait_until_presented(node, identity, RELOADED_SECONDS)
         except ClusterError:
             # Patroni 4.1.5 ignores a new certificate if the same reload brings another change.
-            yield _reload(node.cluster, identity)
+            yield reload_command(node.cluster, identity)
             _wait_until_presented(node, identity, SLOW_RELOAD_SECONDS)
 
 
 @operation("Publish when certificates expire")
-def publish_expiry(node: Node) -> Commands:
+def publish_expiry(node: Node, company_end: datetime | None = None) -> Commands:
     """Write when the certificates expire, for Prometheus' node_exporter."""
     identities = node.cluster.identities(node.host)
     certificates = _read_certificates([identity.directory for identity in identities])
@@ -122,6 +124,8 @@ def publish_expiry(node: Node) -> Commands:
         if certificate := certificates[identity.directory]["certificate"]:
             end = end_of(certificate).timestamp()
             lines.append(f'{name}{{service="{identity.service}"}} {end:.0f}')
+    if company_end and any(map(node.cluster.company_port, identities)):
+        lines.append(f'{name}{{service="tls_certificate_file"}} {company_end.timestamp():.0f}')
 
     def owned_by(owner: str) -> list[File | Directory]:
         metrics = File(f"{folder}/pgha_certificates.prom", "\n".join(lines) + "\n", owner, owner)
@@ -157,7 +161,7 @@ def _wait_until_presented(node: Node, identity: ServiceIdentity, seconds: float)
     )
 
 
-def _reload(cluster: Cluster, identity: ServiceIdentity) -> StringCommand:
+def reload_command(cluster: Cluster, identity: ServiceIdentity) -> StringCommand:
     reload = f"systemctl reload {UNITS[identity.service]}"
     if identity.service == "pgbackrest" and cluster.other:  # it may have two servers
         reload = f"systemctl try-reload-or-restart '{SERVER}*' {site.UNIT}"
@@ -247,7 +251,7 @@ def _issue(cluster: Cluster, identity: ServiceIdentity, secrets: Secrets) -> Com
     request = _read_certificates([staging])[staging]["request"]
     days = _lifetime_days(cluster, identity)
     certificate = sign(secrets.ca, request, identity, days, utc_now())
-    yield from files.write(
-        [File(identity.certificate, certificate)],
-        StringCommand("mv -f", key, QuoteString(identity.key), "&& rm -rf", directory),
-    )
+    then = StringCommand("mv -f", key, QuoteString(identity.key), "&& rm -rf", directory)
+    if identity.service == "pgbouncer" and cluster.company_port(identity):
+        then = StringCommand(then, "&&", RELOAD_PGBOUNCER)  # no port shows whether it is due
+    yield from files.write([File(identity.certificate, certificate)], then)

@@ -39,7 +39,7 @@ def linked(cluster: Cluster, directory: Path) -> Cluster:
 
 def folder(cluster: Cluster, directory: Path) -> Folder:
     general = cluster.general
-    path = _resolved(directory, general.other_folder)
+    path = resolved(directory, general.other_folder)
     setting = "cluster_standby_of" if general.standby_of else "cluster_standby"
     try:
         other = _read(path)
@@ -48,7 +48,7 @@ def folder(cluster: Cluster, directory: Path) -> Folder:
         raise ClusterError(f"{setting}: {problem}", hint or sites.SETUP_HINT) from None
     back = "standby" if general.standby_of else "standby_of"
     given = vars(other.cluster.general)[back]
-    if not given or _resolved(path, given) != directory.resolve():
+    if not given or resolved(path, given) != directory.resolve():
         line = f'cluster_{back} = "../{directory.resolve().name}"'
         deploy = ", and deploy that site" if general.standby_of else ""
         raise ClusterError(
@@ -63,7 +63,7 @@ def folder(cluster: Cluster, directory: Path) -> Folder:
     return other
 
 
-def _resolved(directory: Path, given: str) -> Path:
+def resolved(directory: Path, given: str) -> Path:
     path = (directory / Path(given.strip()).expanduser()).resolve()
     return path.parent if path.name == "inventory.py" else path
 

@@ -78,7 +78,7 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
     """Return the parameters of PostgreSQL that all members share."""
     # At least 20 from the start, since a change restarts every member.
     senders = max(20, needed_senders(len(cluster.postgres_members)))
-    identity = ServiceIdentity("postgres", "")
+    certificate, key = cluster.presented_files(ServiceIdentity("postgres", ""))
     settings = cluster.postgresql.parameters
     hardware = cluster.hardware
     return {
@@ -90,8 +90,8 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         "ssl": "on",
         "ssl_min_protocol_version": "TLSv1.2",
         "ssl_ca_file": cluster.server_ca_file,
-        "ssl_cert_file": identity.certificate,
-        "ssl_key_file": identity.key,
+        "ssl_cert_file": certificate,
+        "ssl_key_file": key,
         "archive_mode": "always" if cluster.archives_on_replicas else "on",
         # Without archive-push-queue-max, WAL stays here while the repository is unreachable.
         "archive_command": f'{ARCHIVE_PUSH} "%p"',

@@ -26,6 +26,7 @@ from pgha.settings.types import (
 
 FixedPort = Annotated[Port, Effect.FIXED]
 FixedPath = Annotated[AbsolutePath, Effect.FIXED]
+PEM_FILE = "the path of a PEM file, relative to the inventory, or None"
 
 
 class General(Component, prefix="cluster_", effect=Effect.RELOAD):
@@ -63,13 +64,24 @@ class General(Component, prefix="cluster_", effect=Effect.RELOAD):
 
 
 class Tls(Component, prefix="tls_"):
-    """Lifetimes of the CA and of the certificates that it signs."""
+    """Lifetimes of the CA and of the certificates that it signs, and the one for clients."""
 
     certificate_days: int = Field(ge=2, le=825, description="2 to 825 days")
     ca_days: int = Field(ge=30, le=36500, description="30 to 36500 days")
     client_names: Annotated[tuple[DnsName, ...], Effect.RELOAD] = Field(
         description='a list of DNS names, such as ["db.example.com"], or []'
     )
+    certificate_file: Annotated[str | None, Effect.RELOAD] = Field(description=PEM_FILE)
+    key_file: Annotated[str | None, Effect.RELOAD] = Field(description=PEM_FILE)
+
+    @model_validator(mode="after")
+    def has_both_files(self) -> Self:
+        if bool(self.certificate_file) != bool(self.key_file):
+            raise ClusterError(
+                "only one of tls_certificate_file and tls_key_file is set",
+                "Set both. They can name the same file.",
+            )
+        return self
 
     @model_validator(mode="after")
     def ca_outlives_certificates(self) -> Self:

@@ -12,6 +12,8 @@ SETTINGS = {
     "listen_addresses": "postgresql_access_rules",
     "max_slot_wal_keep_size": "postgresql_max_slot_wal_keep_mib",
     "port": "postgresql_port",
+    "ssl_cert_file": "tls_certificate_file",
+    "ssl_key_file": "tls_key_file",
     "synchronous_standby_names": "cluster_durability",
 }
 # Parameters that this project or Patroni sets. Another value would be ignored, or break the
@@ -22,8 +24,8 @@ MANAGED = {
     "primary_conninfo", "primary_slot_name", "recovery_end_command", "recovery_min_apply_delay",
     "recovery_target", "recovery_target_action", "recovery_target_inclusive", "recovery_target_lsn",
     "recovery_target_name", "recovery_target_time", "recovery_target_timeline",
-    "recovery_target_xid", "restore_command", "ssl", "ssl_ca_file", "ssl_cert_file", "ssl_key_file",
-    "ssl_min_protocol_version", "unix_socket_directories",
+    "recovery_target_xid", "restore_command", "ssl", "ssl_ca_file", "ssl_min_protocol_version",
+    "unix_socket_directories",
 }  # fmt: skip
 
 # Parameters that are often changed. Without postgresql_parameters, they would have no effect.

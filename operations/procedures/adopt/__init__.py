@@ -19,7 +19,7 @@ from operations.pgbackrest import place
 from operations.procedures.adopt import steps, trial
 from operations.procedures.adopt.steps import Adoption
 from operations.secrets import save_secrets
-from operations.tls import certificates
+from operations.tls import certificates, company
 from pgha.cluster import Node
 from pgha.secrets import Secrets
 
@@ -40,6 +40,7 @@ def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:
     firewall.configure(node=node, closes=False)
     run.barrier("certificates")
     certificates.issue(node=node, secrets=secrets, renew=False)
+    company.before_first_start(node, secrets)
     run.barrier("pgbackrest")
     if node.uses_pgbackrest:
         pgbackrest.configure(node, secrets)

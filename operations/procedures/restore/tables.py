@@ -205,7 +205,7 @@ def load(node: Node, secrets: Secrets, request: TableRestore) -> Commands:
     ports = ",".join(str(cluster.postgresql.port) for _ in cluster.postgres_members)
     connection = (
         f"host={hosts} port={ports} target_session_attrs=read-write dbname={request.database}"
-        f" user={owner} sslmode=verify-full sslrootcert={CA_FILE}"
+        f" user={owner} {cluster.server_verification}"
     )
     start = StringCommand(
         f"systemctl reset-failed {LOAD_UNIT} 2>/dev/null; rm -f {PIPE}"

@@ -91,7 +91,7 @@ def _settings(old: Node, secrets: Secrets, plan: MajorPlan) -> Settings:
         data=cluster.postgresql.data_dir, old_data=old_data(cluster), new_data=new_data(cluster),
         **programs(old, plan.new), port=port, rest_urls=cluster.rest_urls,
         primary_login=f"host={cluster.host(plan.primary).address} port={port} user=rewind_user"
-        f" dbname=postgres sslmode=verify-full sslrootcert={CA_FILE} connect_timeout=5",
+        f" dbname=postgres {cluster.server_verification} connect_timeout=5",
         patroni={
             "namespace": cluster.patroni.namespace, "scope": cluster.general.name, "etcd3": etcd,
         },
