@@ -26,6 +26,8 @@ SELECT json_build_object(
     'roles', (SELECT json_object_agg(rolname, json_build_object(
         'login', rolcanlogin,
         'replication', rolreplication,
+        'createdb', rolcreatedb,
+        'bypassrls', rolbypassrls,
         'limit', rolconnlimit,
         'scram', split_part(rolpassword, '$', 2),
         'sha256', encode(sha256(rolpassword::bytea), 'hex'),

@@ -74,6 +74,7 @@ postgresql_roles = {
     # "reporting": {"connection_limit": 5, "parameters": {"statement_timeout": "5min"}},
     # "analysts": {"login": False},                       # a group, without a password
     # "alice": {"member_of": ["analysts", "pg_monitor"]},
+    # "migrations": {"createdb": True, "bypassrls": True},
     # "debezium": {"replication": True},                  # for logical replication, see "slots"
 }
 # Deploys create and update these databases. Only the owner and the roles in an entry can connect.
@@ -97,8 +98,8 @@ postgresql_access_rules = [
     # {"role": "reporting", "database": "shop", "networks": ["10.1.0.0/16"], "method": "scram"},
 ]
 postgresql_ldap = {}                        # Rules with the method ldap use these options.
-# The next deploy installs these packages of extensions. It finds those of pg_cron, pgaudit, postgis
-# and vector by itself.
+# The next deploy installs these packages of extensions. It finds those of pg_cron, pg_partman,
+# pg_repack, pgaudit, postgis, timescaledb and vector by itself.
 postgresql_packages = []
 
 # --- HAProxy -----------------------------------------------------------------------------------

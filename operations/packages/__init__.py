@@ -15,6 +15,7 @@ from operations.util.reading import read
 from pgha import metrics
 from pgha.cluster import Node
 from pgha.deploy.record import Record
+from pgha.systems.extensions import to_install
 from pgha.errors import ClusterError
 from pgha.hosts import GROUPS
 from pgha.systems.versions import Feature, Program, numbers, refuse_old
@@ -60,7 +61,7 @@ def needed(node: Node) -> list[str]:
         *node.platform.packages(
             node.host.groups,
             with_chrony=not node.keeps_time,
-            extensions=node.cluster.extensions,
+            extensions=to_install(node.cluster.extensions, node.cluster.postgresql.packages),
             exporters=node.cluster.exporters(node.host),
         ),
         *(node.cluster.postgresql.packages if node.uses_pgbackrest else ()),

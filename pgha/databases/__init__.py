@@ -131,11 +131,7 @@ def _roles(
         options = []
         if current is None or current["login"] != role.login:
             options.append("LOGIN" if role.login else "NOLOGIN")
-        has_replication = current is not None and current["replication"]
-        if role.replication and not has_replication:
-            options.append("REPLICATION")
-        elif has_replication and not role.replication and _had_replication(applied.roles.get(name)):
-            options.append("NOREPLICATION")
+        options += _attributes(role, applied.roles.get(name), current)
         limit = _limit(role, applied.roles.get(name), current)
         if limit is not None:
             options.append(f"CONNECTION LIMIT {limit}")
@@ -162,9 +158,14 @@ def _limit(
     return None if limit == (current["limit"] if current else -1) else limit
 
 
-def _had_replication(role: Role | None) -> bool:
-    """Return whether a deploy has granted REPLICATION. If it was set by hand, it stays."""
-    return role is not None and role.replication
+def _attributes(role: Role, applied: Role | None, current: RoleState | None) -> Iterator[str]:
+    """Return the attributes that change. One that was set by hand stays."""
+    for name in ("replication", "createdb", "bypassrls"):
+        is_wanted, is_set = getattr(role, name), current is not None and current.get(name)
+        if is_wanted and not is_set:
+            yield name.upper()
+        elif is_set and not is_wanted and getattr(applied, name, False):
+            yield f"NO{name.upper()}"
 
 
 def _databases(wanted: Objects, applied: Objects, state: ServerState) -> Iterator[Statement]:

@@ -15,6 +15,8 @@ class RoleState(TypedDict):
 
     login: bool
     replication: bool
+    createdb: bool
+    bypassrls: bool
     limit: int
     scram: str | None
     sha256: str | None

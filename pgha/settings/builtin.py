@@ -33,6 +33,7 @@ EXTENSIONS = _names("""
 # Others whose names are easily mistaken, and mistakes that do not resemble the name.
 OTHER_EXTENSIONS = ["pg_cron", "pgaudit", "postgis", "timescaledb", "vector", "vectors"]
 PROJECTS = {"pgvector": "vector", "timescale": "timescaledb", "uuid": "uuid-ossp"}
+PROJECTS |= {"partman": "pg_partman", "repack": "pg_repack"}
 
 # Of PostgreSQL 18, by the kind of their values.
 SWITCHES = _names("""

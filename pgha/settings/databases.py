@@ -41,6 +41,10 @@ Limit = Annotated[
     Annotated[int, Field(strict=True, ge=0)] | None,
     Field(description="a number of connections without quotes, 0 or more, or None"),
 ]
+# The records of earlier releases lack such a key, and must not look like other settings.
+LaterFlag = Annotated[
+    bool, Field(strict=True, description="True or False", exclude_if=lambda is_set: not is_set)
+]
 
 
 class Item(BaseModel):
@@ -66,10 +70,9 @@ class Role(Item):
     connection_limit: Limit = None
     parameters: Parameters = {}
     replication: bool = Field(default=False, strict=True, description="True or False")
-    # The records of earlier releases lack this key, and must not look like other settings.
-    keep_password: bool = Field(
-        default=False, strict=True, description="True or False", exclude_if=lambda keep: not keep
-    )
+    createdb: LaterFlag = False
+    bypassrls: LaterFlag = False
+    keep_password: LaterFlag = False
 
     @property
     def has_secret(self) -> bool:

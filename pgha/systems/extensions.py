@@ -25,15 +25,24 @@ class Extension:
 POSTGIS = Extension("postgresql-{}-postgis-3", "postgis36_{}")
 # PostgreSQL loads the libraries in this order.
 KNOWN = {
+    "timescaledb": Extension("postgresql-{}-timescaledb", "timescaledb_{}", "timescaledb"),
     STATEMENTS: Extension(library=STATEMENTS),
     "pgaudit": Extension("postgresql-{}-pgaudit", "pgaudit_{}", "pgaudit"),
     "pg_cron": Extension("postgresql-{}-cron", "pg_cron_{}", "pg_cron"),
+    "pg_partman": Extension("postgresql-{}-partman", "pg_partman_{}"),
+    "pg_repack": Extension("postgresql-{}-repack", "pg_repack_{}"),
     "postgis": POSTGIS,
     "postgis_raster": POSTGIS,
     "postgis_tiger_geocoder": POSTGIS,
     "postgis_topology": POSTGIS,
     "vector": Extension("postgresql-{}-pgvector", "pgvector_{}"),
 }
+
+
+def to_install(extensions: frozenset[str], packages: Iterable[str]) -> frozenset[str]:
+    """Return the extensions that need their usual package. That of Timescale conflicts with it."""
+    has_other = any("timescaledb" in package for package in packages)
+    return extensions - {"timescaledb"} if has_other else extensions
 
 
 def libraries(extensions: Iterable[str], others: str = "") -> str:
