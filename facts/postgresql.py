@@ -14,7 +14,6 @@ from typing_extensions import override
 from facts import Fact
 from facts.each_database import EachDatabase
 from pgha.postgres.requirements import DataNeeds
-from pgha.tls import CA_FILE
 
 T = TypeVar("T")
 

@@ -22,7 +22,7 @@ DIRECTORY = "/etc/pgha"
 CA_FILE = f"{DIRECTORY}/ca.crt"
 # With a second site: the CAs of both, for the connections that can lead to either one.
 SITES_FILE = f"{DIRECTORY}/sites.crt"
-# With the company's certificate: also its root. Only connections to PostgreSQL and PgBouncer use it.
+# With the company's certificate: also its root, for connections to PostgreSQL and PgBouncer only.
 SERVERS_FILE = f"{DIRECTORY}/servers.crt"
 # Queries the REST API of a Patroni member, and verifies the member's certificate. /etc/environment
 # may name a proxy, which is for the internet only.

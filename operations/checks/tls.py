@@ -16,7 +16,15 @@ from pgha.secrets import Secrets, ca_rotation
 from pgha.secrets.ca_rotation import Stage
 from pgha.tasks import command
 from pgha.text import count, some
-from pgha.tls import CA_FILE, CertificateAuthority, ServiceIdentity, days_left, end_of, mismatch, utc_now
+from pgha.tls import (
+    CA_FILE,
+    CertificateAuthority,
+    ServiceIdentity,
+    days_left,
+    end_of,
+    mismatch,
+    utc_now,
+)
 
 # In its last tls_certificate_days a CA signs shorter and shorter certificates. The same time again
 # is for giving the next CA to every client.
@@ -151,4 +159,8 @@ def company_certificate(_: Cluster, hosts: Mapping[str, Sequence[str]]) -> Check
         return CheckResult("warning", problem, f"Run `{command('deploy')}`.")
     days = (end - utc_now()).days
     evidence = f"expires in {count(days, 'day')}"
-    return CheckResult("warning", evidence, hint) if days < WARNING_DAYS else CheckResult("ok", evidence)
+    return (
+        CheckResult("warning", evidence, hint)
+        if days < WARNING_DAYS
+        else CheckResult("ok", evidence)
+    )

@@ -15,9 +15,9 @@ from operations.util.reading import read
 from pgha import metrics
 from pgha.cluster import Node
 from pgha.deploy.record import Record
-from pgha.systems.extensions import to_install
 from pgha.errors import ClusterError
 from pgha.hosts import GROUPS
+from pgha.systems.extensions import to_install
 from pgha.systems.versions import Feature, Program, numbers, refuse_old
 
 # An upgrade of these restarts a service of the cluster, or makes two hosts incompatible.

@@ -157,10 +157,7 @@ def restart_pending(node: Node) -> Commands:
         else:
             candidate = switchover_candidate(_with_slots(node, members)).name
             progress = f"switching over from {member.name} to {candidate}"
-            command = patronictl(
-                node.platform, "switchover --force --leader", name,
-                "--candidate", QuoteString(candidate), scope,
-            )  # fmt: skip
+            command = switchover_command(node, member.name, candidate)
         if state.is_executing:  # the plan of a preview lists the restarts
             say(progress)
         yield command
@@ -256,6 +253,13 @@ def all_healthy(cluster: Cluster) -> bool:
     """Return whether there is a primary and all other members stream."""
     members = read_members(cluster) or []
     return leader(members) is not None and all(member.is_healthy for member in members)
+
+
+def switchover_command(node: Node, old: str, new: str) -> StringCommand:
+    return patronictl(
+        node.platform, "switchover --force --leader", QuoteString(old),
+        "--candidate", QuoteString(new), QuoteString(node.cluster.general.name),
+    )  # fmt: skip
 
 
 def patronictl(platform: Platform, *words: object, _stdin: str = "") -> StringCommand:

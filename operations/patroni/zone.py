@@ -4,14 +4,13 @@ Later deploys leave it where a failover or an administrator has put it.
 """
 
 from pyinfra import host, state
-from pyinfra.api import QuoteString
 
 from operations import Commands, operation, record, run
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import (
     look_at_members,
-    patronictl,
     read_members,
+    switchover_command,
     wait_all_healthy,
 )
 from operations.patroni.members import LOOK_HINT
@@ -32,8 +31,9 @@ def _is_new(node: Node) -> bool:
 @operation("Move the primary to its zone")
 def move_primary(node: Node) -> Commands:
     cluster = node.cluster
-    primary = leader(read_members(cluster) or []) if state.is_executing and _is_new(node) else None
-    if primary is None or primary.is_preferred or run.options().restarts == "later":
+    is_due = state.is_executing and run.options().restarts != "later" and _is_new(node)
+    primary = leader(read_members(cluster) or []) if is_due else None
+    if primary is None or primary.is_preferred:
         host.noop("the primary stays where it is")
         return
 
@@ -50,8 +50,5 @@ def move_primary(node: Node) -> Commands:
     )  # fmt: skip
     old, new = plan_switchover(read_members(cluster) or [], candidate(), cluster.verify.max_lag_mib)
     say(f"switching over from {old.name} to {new.name}")
-    yield patronictl(
-        node.platform, "switchover --force --leader", QuoteString(old.name),
-        "--candidate", QuoteString(new.name), QuoteString(cluster.general.name),
-    )  # fmt: skip
+    yield switchover_command(node, old.name, new.name)
     wait_all_healthy(cluster)

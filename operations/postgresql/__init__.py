@@ -84,13 +84,13 @@ def sql(node: Node, statements: Sequence[str]) -> StringCommand:
 
     It stops before the first statement if the server does not belong to this cluster.
     """
-    name = node.cluster.general.name
+    name, options = node.cluster.general.name, own_session(node.cluster.postgresql.version)
     require_cluster = (
         f"DO $$BEGIN IF current_setting('cluster_name') <> '{name}' THEN"
         f" RAISE 'the PostgreSQL on this host does not belong to cluster {name}'; END IF; END$$;"
     )
     return StringCommand(
-        f"cd / && PGOPTIONS='{own_session(node.cluster.postgresql.version)}' runuser -u postgres --",
+        f"cd / && PGOPTIONS='{options}' runuser -u postgres --",
         QuoteString(node.platform.psql), "-XAtq -v ON_ERROR_STOP=1 -p",
         QuoteString(str(node.cluster.postgresql.port)),
         _stdin="\n".join([*LOG_NOTHING, require_cluster, *statements]),

@@ -18,8 +18,8 @@ import facts
 from chaos.catalogue import FAULTS, Fault
 from chaos.target import PowerAction, Target, TargetError
 from operations import operation, run
-from operations.util.errors import report_errors
 from operations.tls import company
+from operations.util.errors import report_errors
 from operations.util.screen import say
 from pgha import PROJECT
 from pgha.cluster import Cluster, Node

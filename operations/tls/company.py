@@ -76,10 +76,11 @@ def refuse(node: Node) -> None:
     is_wanted, problem = node.cluster.trusts_company, "cannot change the CA for clients"
     if run.options().phases and _applied(node) and bool(read(TrustedServers)) != is_wanted:
         raise ClusterError(f"{problem} in single phases", "Deploy all phases.")
-    for name in sorted({each.name for each in node.cluster.hosts} - {*run.active_hosts()}):
+    for name in _left_out(node):
         trusted = read_if_up(TrustedServers, name) or ""
         is_ready = bool(trusted) == is_wanted and all(root in trusted for root in roots())
-        if not is_ready and read_if_up(TrustedCertificates, name):
+        own_ca = read_if_up(TrustedCertificates, name)  # none if it is down, or not deployed yet
+        if own_ca and not is_ready:
             raise ClusterError(f"{problem} without {name}", "Deploy to all hosts.")
 
 
@@ -123,6 +124,10 @@ def _is_involved(node: Node) -> bool:
     return node.cluster.trusts_company or bool(read(TrustedServers))
 
 
+def _left_out(node: Node) -> list[str]:
+    return [each.name for each in node.cluster.hosts if each.name not in run.active_hosts()]
+
+
 def _applied(node: Node) -> dict[str, object]:
     """Return the settings of this host's last complete deploy."""
     applied = record.applied.get(node.name)
@@ -154,6 +159,8 @@ def use_own(node: Node) -> Commands:
 def present(node: Node, reloads: bool = True) -> Commands:
     """Write the certificate, and reload the services that run. Sessions continue."""
     identities = [each for each in _identities(node) if node.cluster.company_port(each)]
+    if not identities:
+        host.noop("no service here has a port for applications")
     for each in identities:
         desired = [File(each.company_file, _content(), each.owner, each.owner, "600")]
         changed, shown = files.differing(desired, files.read(desired)), presented(node, each)
@@ -167,7 +174,7 @@ def present(node: Node, reloads: bool = True) -> Commands:
 @operation("Remove former CAs of the company")
 def clean_up(node: Node, secrets: Secrets) -> Commands:
     unused = [i.company_file for i in _identities(node) if not node.cluster.company_port(i)]
-    if not all(map(run.includes_host, node.cluster.hosts)):
+    if _left_out(node):
         host.noop("a host outside this run may still have the former certificate")
     elif not node.cluster.trusts_company:
         yield StringCommand("rm -f", *unused, SERVERS_FILE)
@@ -180,7 +187,12 @@ def clean_up(node: Node, secrets: Secrets) -> Commands:
 def presented(node: Node, identity: ServiceIdentity) -> str:
     """Return the certificate (PEM) on a service's port for applications; "" without an answer."""
     port = node.cluster.company_port(identity)
-    handshakes = read(Handshakes, address=node.host.address, directory=identity.directory, ports={port: "postgres"})
+    handshakes = read(
+        Handshakes,
+        address=node.host.address,
+        directory=identity.directory,
+        ports={port: "postgres"},
+    )
     pem = readable(handshakes, f"which certificate {identity.name} presents")[str(port)]
     return "" if pem == "none" else f"{pem}\n"
 

@@ -31,8 +31,7 @@ EFFECTS = {
     name: effect for model in COMPONENTS.values() for name, effect in model.effects().items()
 }
 # Settings that belong to no component.
-OTHER_NAMES = frozenset(
-    {"address", "zone", "replica_for", "replica_delay", "secrets_file", "secrets_command"}
-)
+HOST_NAMES = frozenset({"address", "zone", "replica_for", "replica_delay"})
+OTHER_NAMES = HOST_NAMES | {"secrets_file", "secrets_command"}
 KNOWN_NAMES = OTHER_NAMES | Options.model_fields.keys()
 KNOWN_NAMES |= {c.prefix + name for c in COMPONENTS.values() for name in c.model_fields}

@@ -6,7 +6,7 @@ A description completes the hint "Use …." that refuses an invalid value.
 from enum import StrEnum
 from typing import Annotated, Any, ClassVar
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, TypeAdapter, ValidationError
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
 
 class Effect(StrEnum):
@@ -81,7 +81,7 @@ def zone_name(value: object) -> str:
     return str(value).strip().lower()
 
 
-Zone = Annotated[str, BeforeValidator(zone_name)]
+Zone = Annotated[str, Field(coerce_numbers_to_str=True), AfterValidator(zone_name)]
 
 
 class Component(BaseModel):

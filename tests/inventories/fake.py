@@ -394,6 +394,8 @@ def _outputs(name):
         "read_paths": "end",
         "has_leader": "etcd_server_has_leader 1",
         "pgha_import": "",
+        "servers.crt": "end",
+        "echo plain": "plain",
     }
     return {part: changed.get(part, text) for part, text in first.items()} | changed | usual
 

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from pgha.errors import ClusterError
 from pgha.inventory.validation import build_cluster
-from pgha.settings import COMPONENTS, KNOWN_NAMES, parameters
+from pgha.settings import COMPONENTS, HOST_NAMES, KNOWN_NAMES, parameters
 from pgha.settings.options import Options
 from tests.support.clusters import DEFAULTS, ELSEWHERE, OFFSITE, REMOVED, cluster_with, five_hosts
 from tests.support.refusals import in_form, refusal
@@ -586,7 +586,7 @@ def test_accepts(changes: dict[str, Any]) -> None:
 
 def test_the_defaults_are_valid_and_complete() -> None:
     cluster_with()
-    assert DEFAULTS.keys() >= KNOWN_NAMES - {"address", *Options.model_fields}
+    assert DEFAULTS.keys() >= KNOWN_NAMES - {*HOST_NAMES, *Options.model_fields}
     assert DEFAULTS.keys() <= KNOWN_NAMES
 
 

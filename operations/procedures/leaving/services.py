@@ -10,6 +10,7 @@ from facts.host import DataDirectory
 from operations import Commands, operation, system
 from operations.monitoring.exporters import drop_in
 from operations.monitoring.server import ALERTMANAGER_CONFIG
+from operations.patroni import wal_directory
 from operations.patroni.members import UNIT as PATRONI
 from operations.patroni.members import stop_command
 from operations.pgbackrest import clones
@@ -19,7 +20,6 @@ from operations.procedures.restore.tables import LOAD_UNIT
 from operations.procedures.restore.tables import UNIT as DUMP_UNIT
 from operations.util import files
 from operations.util.errors import readable
-from operations.patroni import wal_directory
 from operations.util.reading import read
 from pgha.cluster import Node
 

@@ -11,7 +11,7 @@ from facts.pgbackrest import PgbackrestInfo
 from facts.restorable import RestorableBackups, StanzaIsDamaged
 from facts.restore import RecoveryLog
 from operations import Commands, operation, run
-from operations.patroni import dynamic_config
+from operations.patroni import dynamic_config, wal_directory
 from operations.patroni.members import wait_for_member
 from operations.pgbackrest import claim
 from operations.pgbackrest import hosts as pgbackrest
@@ -27,7 +27,6 @@ from operations.procedures.restore.plan import (
 )
 from operations.procedures.restore.recover import SCRIPT, UNIT
 from operations.util import units
-from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import retry

@@ -11,6 +11,7 @@ from facts.archive import ArchivedSegment
 from facts.as_owner import AS_OWNER
 from facts.restorable import ArchiveListing
 from operations import Commands, operation, postgresql
+from operations.patroni import wal_directory
 from operations.pgbackrest import place
 from operations.pgbackrest.clones import SOURCE_CONFIG
 from operations.procedures.restore.plan import (
@@ -24,7 +25,6 @@ from operations.procedures.restore.plan import (
 )
 from operations.util import files, units
 from operations.util.files import Directory, File
-from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import wait_until

@@ -30,7 +30,6 @@ from pgha.procedures.upgrade.major import at_version
 from pgha.secrets import Secrets
 from pgha.tasks import option
 from pgha.text import fields
-from pgha.tls import CA_FILE
 
 UNIT, LOAD_UNIT = "pgha-restore-table", "pgha-load-tables"
 HINT = 'The lines above say why. See "Restore a table" in docs/restore.md, then run this again.'

@@ -46,6 +46,10 @@ class Folder:
             f"pgbackrest_check_schedule = 'daily'\n{settings}\n"
         )
 
+    def configure(self, **settings: object) -> None:
+        with (self.path / "group_data" / "all.py").open("a") as file:
+            file.writelines(f"{name} = {value!r}\n" for name, value in settings.items())
+
     def describe(self, nodes: Sequence[str], etcd: str = "_nodes", **groups: str) -> None:
         """Write an inventory like that of `pgha new`.
 

@@ -228,7 +228,8 @@ def test_a_port_clash_names_both_settings() -> None:
 
 
 def test_every_port_has_a_setting() -> None:
-    cluster = cluster_with(pgbackrest_transport="tls")
+    data = {"node2": {"replica_for": "reports"}, "node3": {"replica_delay": "1h"}}
+    cluster = cluster_with(pgbackrest_transport="tls", haproxy_health_port=8080, data=data)
     purposes = {rule.purpose for host in cluster.hosts for rule in cluster.firewall_rules(host)}
     assert PORT_SETTINGS.keys() == purposes | {"HAProxy statistics"}
     assert set(PORT_SETTINGS.values()) <= KNOWN_NAMES

@@ -10,11 +10,11 @@ from facts.as_owner import AS_OWNER
 from facts.services import LastRun
 from facts.upgrades import MajorProgress
 from operations import Commands, operation
+from operations.patroni import wal_directory
 from operations.pgbouncer import PAUSE_UNIT
 from operations.procedures import switchover
 from operations.procedures.upgrade.major import scripts
 from operations.util import files, units
-from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.wait import wait_until
 from pgha.cluster import Node

@@ -5,10 +5,10 @@ import shlex
 from dataclasses import asdict
 
 from facts.as_owner import AS_OWNER
+from operations.patroni import wal_directory
 from operations.patroni.early_failover import HAS_PYTHON
 from operations.patroni.members import PG_REWIND
 from operations.procedures.restore.members import KEYS
-from operations.patroni import wal_directory
 from operations.util import files
 from operations.util.files import Directory, File
 from pgha.agents import early_failover, upgrade

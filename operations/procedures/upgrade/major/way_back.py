@@ -8,12 +8,12 @@ from facts.etcd import EtcdValue
 from facts.patroni import PatroniConfig
 from operations import Commands, operation, run
 from operations.etcd import auth
+from operations.patroni import wal_directory
 from operations.patroni.dynamic_config import patronictl
 from operations.patroni.members import stop_command
 from operations.procedures.restore.members import KEYS
 from operations.procedures.upgrade.major import scripts
 from operations.procedures.upgrade.major.members import progress_of
-from operations.patroni import wal_directory
 from operations.util.reading import read
 from operations.util.wait import retry
 from pgha.cluster import Node

@@ -21,6 +21,8 @@ fact:
   reasons: []
   is_paused: false
   awaits_statements: false
+  purpose: ''
+  is_preferred: false
 - name: node2
   role: replica
   state: streaming
@@ -34,6 +36,8 @@ fact:
   reasons: []
   is_paused: false
   awaits_statements: false
+  purpose: ''
+  is_preferred: false
 - name: node3
   role: replica
   state: stopped
@@ -47,3 +51,5 @@ fact:
   reasons: []
   is_paused: false
   awaits_statements: false
+  purpose: ''
+  is_preferred: false

@@ -22,6 +22,8 @@ fact:
   reasons: [max_connections, shared_buffers]
   is_paused: false
   awaits_statements: false
+  purpose: ''
+  is_preferred: false
 - name: node2
   role: replica
   state: streaming
@@ -35,3 +37,5 @@ fact:
   reasons: [max_connections]
   is_paused: false
   awaits_statements: false
+  purpose: ''
+  is_preferred: false

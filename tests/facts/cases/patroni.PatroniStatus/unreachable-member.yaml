@@ -21,6 +21,8 @@ fact:
   reasons: []
   is_paused: false
   awaits_statements: false
+  purpose: ''
+  is_preferred: false
 - name: node2
   role: replica
   state: unreachable
@@ -34,3 +36,5 @@ fact:
   reasons: []
   is_paused: false
   awaits_statements: false
+  purpose: ''
+  is_preferred: false

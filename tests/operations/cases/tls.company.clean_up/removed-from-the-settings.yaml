@@ -1,0 +1,1 @@
+commands: [rm -f /etc/pgha/postgres/company.pem /etc/pgha/servers.crt]
