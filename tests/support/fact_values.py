@@ -290,7 +290,9 @@ def server_objects(short: str, _: Query) -> ServerState:
         stored = verifier(APP_PASSWORD)
         state["roles"]["app"] = RoleState(
             login=True,
-            replication=False, createdb=False, bypassrls=False,
+            replication=False,
+            createdb=False,
+            bypassrls=False,
             limit=-1,
             scram=stored.split("$")[1],
             sha256=hashlib.sha256(stored.encode()).hexdigest(),

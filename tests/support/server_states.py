@@ -20,7 +20,9 @@ def role(**values: Any) -> RoleState:
     """Return a role without a password."""
     defaults = RoleState(
         login=True,
-        replication=False, createdb=False, bypassrls=False,
+        replication=False,
+        createdb=False,
+        bypassrls=False,
         limit=-1,
         scram=None,
         sha256=None,

@@ -28,6 +28,7 @@ class Member:
         self.fake("curl", '{"ttl": 20}')
         text = files.render(
             "pgbackrest/pgha-create-replica.j2",
+            wal_script="",
             psql=folder / "psql",
             stanza="pgha",
             other=None,

@@ -22,6 +22,6 @@ def test_the_primary_writes_after_a_successful_rewind(status: int, tmp_path: Pat
     assert done.returncode == status
     rewind, *writes = (tmp_path / "calls").read_text().splitlines()
     assert rewind == f"pg_rewind {' '.join(arguments)}"
-    assert [write.startswith(f"psql -XAtq -d {SOURCE} -c SELECT") for write in writes] == (
+    assert [write.startswith(f"psql -XAtq -d {SOURCE} -c SET") for write in writes] == (
         [True] if status == 0 else []
     )

@@ -94,8 +94,8 @@ class Sandbox:
             "config": "", "target": target.recovery_setting.replace("'", ""),
             "shared_buffers": "128MB", "inclusive": target.inclusive,
         }  # fmt: skip
-        text = files.render("restore/pgha-restore.j2", as_of="", **values | changes)
-        text = text.replace("sleep 5", "sleep 0.1").replace(" -c event_triggers=off", "")  # from 17
+        text = files.render("restore/pgha-restore.j2", as_of="", wal_script="", **values | changes)
+        text = text.replace("sleep 5", "sleep 0.1")
         (self.home / "script").write_text(text)
         return self.sh(f"sh {self.home}/script {step}", check=False)
 

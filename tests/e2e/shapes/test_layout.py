@@ -110,7 +110,7 @@ def test_the_first_deploy_warns_of_a_zone_and_sizes_the_small_replica(folder: Fo
         postgresql_wal_dir=WAL, cluster_primary_zone="b", haproxy_health_port=HEALTH,
         tls_client_names=[NAME],
     )  # fmt: skip
-    folder.describe(bed.NODES, "[_nodes[0], _nodes[1], _nodes[3]]", haproxy=PROXY, pgbackrest=PROXY)
+    folder.describe(bed.NODES, "_nodes[:3]", haproxy=PROXY, pgbackrest=PROXY)
     folder.inventory.write_text(folder.inventory.read_text() + PURPOSES)
     assert "the loss of zone b can cost acknowledged commits" in folder.run("pgha deploy -y")
     cache = "SHOW effective_cache_size"

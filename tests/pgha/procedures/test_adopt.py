@@ -54,7 +54,7 @@ def test_the_primary_may_be_any_member() -> None:
         (hosts(node1=running(servers=2)), "runs 2 PostgreSQL servers"),
         (hosts(node1=running(unit="")), "not run by a systemd service"),
         (hosts(node1=running(server=None)), "could not log in"),
-        (hosts(node1=running(server(version=16))), "needs 17 or newer"),
+        (hosts(node1=running(server(version=14))), "needs 15 or newer"),
         (hosts(node1=running(server(version=17))), "postgresql_version is 18, but"),
         (hosts(node1=running(server(running={**RUNNING, "wal_segment_size": "1GB"}))), "of 1GB"),
         (hosts(node1=running(server(running={**RUNNING, "port": "5433"}))), "postgresql_port"),
