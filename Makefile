@@ -5,7 +5,7 @@ PYTHON ?= python3
 BIN := .venv/bin
 
 .PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
-    test-bucket test-upgrades test-lifecycle test-sites test-import test-adopt el-smoke debian-smoke pg19-smoke \
+    test-bucket test-upgrades test-lifecycle test-sites test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
     bench bench-accidents bench-failover bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
 
@@ -111,6 +111,11 @@ test-import: .venv/ready  ## import a database under load, and take the way back
 test-adopt: export PGHA_TESTBED = pgha-test
 test-adopt: .venv/ready  ## adopt a standalone server and a Patroni cluster under load, and undo it
 	$(call on_containers,-m e2e -rP tests/e2e/test_adopt.py)
+
+test-shapes: export PGHA_TESTBED = pgha-test
+test-shapes: .venv/ready  ## test dedicated replicas, zones, disks, certificates, CI and PostgreSQL 15
+	$(BIN)/python -m tests.testbed build --hardened --base debian13-pg15
+	$(call on_containers,--exitfirst tests/e2e/shapes)
 
 test-faults: export PGHA_FAULTS = every
 test-faults: export PGHA_ONLY = $(FAULTS)

@@ -35,6 +35,7 @@ cluster_standby_of = ""                     # This is the second site of the clu
 secrets_file = "secrets.yml"
 # This command prints the secrets, and replaces the file. Example: "sops -d secrets.sops.yml".
 secrets_command = ""
+secrets_store_command = ""                  # This command stores new secrets, given on its stdin.
 
 # --- PostgreSQL --------------------------------------------------------------------------------
 postgresql_version = 18                     # To change it later, run `pgha upgrade --major`.

@@ -29,7 +29,7 @@ SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
 @report_errors()
 def secrets_source() -> Source:
     """Return the file or command with the secrets, as the environment or the settings say."""
-    settings = {name: host.data.get(name) for name in ("secrets_command", "secrets_file")}
+    settings = {name: host.data.get(name) for name in store.SETTINGS}
     return store.source(os.environ, settings, run.inventory_directory())
 
 
@@ -38,10 +38,8 @@ def secrets_source() -> Source:
 def secrets_are_new() -> bool:
     """Return whether this run creates the secrets, because there is no secrets file yet."""
     source = secrets_source()
-    if source.command:
-        return False
     try:
-        return store.is_new(source.path)
+        return store.is_new(source)
     except OSError as error:  # a parent directory is closed to this user
         raise ClusterError(
             f"could not look for {source.path}: {error.strerror}",
@@ -54,7 +52,7 @@ def secrets_are_new() -> bool:
 def load_secrets() -> Secrets:
     """Return the cluster's secrets; without a secrets file, return new ones."""
     if secrets_are_new():
-        keys = store.first_keys(secrets_source().path)
+        keys = store.first_keys(secrets_source())
         new = secret_values.generate(_new_ca(), run.cluster().password_roles, keys)
         return _with_shared_passwords(new)
     return store.read(secrets_source())
@@ -65,16 +63,15 @@ def load_secrets() -> Secrets:
 def secrets_to_deploy() -> list[Secrets]:
     """Return the secrets that this run deploys, one after the other: see pgha/secrets/__init__.py.
 
-    If they come from `secrets_command`, this run cannot change them. It deploys what the command
-    prints now.
+    With `secrets_command` alone, this run cannot change them. It deploys what that prints now.
     """
     current, options = load_secrets(), run.options()
-    is_file = not secrets_source().command
-    passwords = options.rotate if is_file else None
+    is_writable = secrets_source().is_writable
+    passwords = options.rotate if is_writable else None
     roles = run.cluster().password_roles if run.includes_phase("patroni") else ()
     shared = _with_shared_passwords(current) if roles else current
     steps = secret_values.to_deploy(shared, roles, passwords, options.ca, _new_ca)
-    if is_file:
+    if is_writable:
         return steps
     _refuse_changes(current, steps[0])
     return [current]
@@ -101,7 +98,7 @@ def _refuse_changes(current: Secrets, wanted: Secrets) -> None:
         raise ClusterError(
             f"{secrets_source().name} has no password for the roles {missing}",
             f"Add them under `{secret_values.ROLES}:` where `secrets_command` reads them, and raise"
-            f" `{secret_values.GENERATION}:` by one.",
+            f" `{secret_values.GENERATION}:` by one. With secrets_store_command, deploys do that.",
         )
     if names := ", ".join(secret_values.replaced_passwords(current, wanted)):
         raise ClusterError(
@@ -121,6 +118,10 @@ def require_secrets(purpose: str) -> Secrets:
 
     + purpose: what needs them, as in "switchover needs Patroni's password"
     """
+    if secrets_are_new() and secrets_source().command:
+        raise ClusterError(
+            f"{secrets_source().name} is empty: {purpose}", "The first deploy stores the secrets."
+        )
     if secrets_are_new():
         raise ClusterError(
             f"there is no {secrets_source().path}: {purpose}",
@@ -150,17 +151,17 @@ def save_secrets(node: Node, secrets: Secrets) -> None:
 @operation("Write the new secrets file")
 def create_file() -> Commands:
     """Write new secrets to the secrets file; `--dry` writes none."""
-    path = secrets_source().path
-    yield FunctionCommand(store.create, (load_secrets(), path), {})
-    say(f"the secrets are in {path}: keep a copy in a safe place")
+    source = secrets_source()
+    yield FunctionCommand(store.save, (None, load_secrets(), source), {})
+    say(f"the secrets are in {source.name}: keep a copy in a safe place")
 
 
 @operation("Write the secrets file of the second site")
 def create_file_of_second_site(other: other_site.Folder) -> Commands:
     """Write the secrets that the second site will use, since this one has to trust its CA."""
     new = sites.with_shared_passwords(other.cluster, other.secrets, secrets_to_deploy()[0])
-    yield FunctionCommand(store.create, (new, other.source.path), {})
-    say(f"the secrets of the second site are in {other.source.path}: keep a copy in a safe place")
+    yield FunctionCommand(store.save, (None, new, other.source), {})
+    say(f"the secrets of the second site are in {other.source.name}: keep a copy in a safe place")
 
 
 @operation("Write new secrets to the secrets file")
@@ -179,9 +180,9 @@ def replace_file(node: Node, old: Secrets, new: Secrets) -> Commands:
             f"could not verify that {behind[0]} uses the current CA",
             "Repair that host, then run this again to continue the rotation.",
         )
-    path = secrets_source().path
-    yield FunctionCommand(store.replace, (old, new, path), {})
-    say(f"{path} has the new secrets: if this run is interrupted, run it again or deploy")
+    source = secrets_source()
+    yield FunctionCommand(store.save, (old, new, source), {})
+    say(f"{source.name} has the new secrets: if this run is interrupted, run it again or deploy")
 
 
 @operation("Create a client certificate")

@@ -158,7 +158,7 @@ def _next_step() -> list[str]:
     if run.options().ca is None:
         return []
     before, now = (ca_rotation.stage(each.ca) for each in (load_secrets(), secrets_to_deploy()[-1]))
-    return ["", ca_rotation.next_step(before, now, not secrets_source().command)]
+    return ["", ca_rotation.next_step(before, now, secrets_source().is_writable)]
 
 
 def _changes() -> dict[str, list[str]]:

@@ -133,8 +133,9 @@ def _repositories(applied: Record) -> list[str] | None:
 
 
 def applied_setting(node: Node, name: str) -> Any:
-    """Return the value that this host has applied, or else another one; None if there is none."""
-    records = (_read(node, member.name) for member in (node.host, *node.cluster.hosts))
+    """Return the value that a host has applied, or None. Changes also look outside their run."""
+    others = [each.name for each in node.cluster.hosts] if run.task().locks else []
+    records = (_read(node, each) for each in (*run.active_hosts(), *others))
     return next((each.settings[name] for each in records if each and name in each.settings), None)
 
 

@@ -57,7 +57,7 @@ def folder(cluster: Cluster, directory: Path) -> Folder:
         )
     if other.is_new and general.standby_of:
         raise ClusterError(
-            f"there is no {other.source.path}, which has the database's passwords",
+            f"there is no {other.source.name}, which has the database's passwords",
             "Deploy the first site, or copy its secrets file there.",
         )
     return other
@@ -80,8 +80,8 @@ def _read(directory: Path) -> Folder:
     inventory = make_inventory_from_files(str(file), cwd=str(directory))
     cluster, data = inventories.cluster_of(inventory), next(iter(inventory)).data.dict()
     source = store.source({}, data, directory)
-    if source.command or not store.is_new(source.path):
+    if not store.is_new(source):
         return Folder(cluster, source, store.read(source), is_new=False)
     ca = new_ca(cluster.general.name, cluster.tls.ca_days, utc_now())
-    new = secrets.generate(ca, (), store.first_keys(source.path))
+    new = secrets.generate(ca, (), store.first_keys(source))
     return Folder(cluster, source, new, is_new=True)

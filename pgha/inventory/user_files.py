@@ -46,7 +46,7 @@ def _run(inventory: Path) -> dict[str, Any]:
     try:
         return runpy.run_path(str(inventory))
     except Exception as error:
-        if type(error).__module__.startswith("pyinfra"):
+        if isinstance(error, ClusterError) or type(error).__module__.startswith("pyinfra"):
             raise
         frames = traceback.extract_tb(error.__traceback__)
         line = next((f.lineno for f in reversed(frames) if f.filename == str(inventory)), 1)

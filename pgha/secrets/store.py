@@ -17,6 +17,7 @@ import yaml
 from pgha.errors import ClusterError
 from pgha.secrets import NAMES, REPOSITORIES, SHORTEST, Secrets, check_repositories, document, parse
 
+SETTINGS = ("secrets_file", "secrets_command", "secrets_store_command")
 # Seconds that a secrets command may take. The user may have to touch a security key.
 COMMAND_TIMEOUT = 120
 LONGEST_QUOTE = 200
@@ -29,10 +30,16 @@ class Source:
     """A command that prints the secrets, or a file that holds them.
 
     + command: "" for a file
+    + store_command: stores its stdin where `command` reads; "" if people do that
     """
 
     command: str
     path: Path
+    store_command: str = ""
+
+    @property
+    def is_writable(self) -> bool:
+        return bool(self.store_command) or not self.command
 
     @property
     def name(self) -> str:
@@ -43,24 +50,57 @@ class Source:
 def source(environment: Mapping[str, str], data: Mapping[str, Any], directory: Path) -> Source:
     """Return the first source that is set: environment before settings, command before file.
 
-    + environment: PGHA_SECRETS_COMMAND and PGHA_SECRETS_FILE; an empty value is not set
-    + data: secrets_command and secrets_file
+    + environment: has the SETTINGS in upper case, after PGHA_; an empty value is not set
+    + data: has the SETTINGS
     + directory: of the inventory; a relative secrets_file of the settings lies there
     """
-    for values, command_name, file_name, parent in (
-        (environment, "PGHA_SECRETS_COMMAND", "PGHA_SECRETS_FILE", Path()),
-        (data, "secrets_command", "secrets_file", directory),
-    ):
-        command = values.get(command_name) or ""
-        if not isinstance(command, str):
-            raise ClusterError(
-                f"{command_name} is not text", "Write the command as you would type it in a shell."
-            )
-        if command.strip():
-            return Source(command, Path())
+    variables = [f"PGHA_{name.upper()}" for name in SETTINGS]
+    for values, names, parent in ((environment, variables, Path()), (data, SETTINGS, directory)):
+        file_name, command_name, store_name = names
+        command, store_command = _command(values, command_name), _command(values, store_name)
+        if command:
+            return Source(command, Path(), store_command)
+        if store_command:
+            raise ClusterError(f"{store_name} is set without {command_name}", "Set both.")
         if file := values.get(file_name):
             return Source("", _relative(parent / str(file)))
     return Source("", _relative(directory / "secrets.yml"))
+
+
+def _command(values: Mapping[str, Any], name: str) -> str:
+    command = values.get(name) or ""
+    if not isinstance(command, str):
+        raise ClusterError(
+            f"{name} is not text", "Write the command as you would type it in a shell."
+        )
+    return command.strip()
+
+
+def save(old: Secrets | None, new: Secrets, source: Source) -> None:
+    """Store secrets in place of `old`, or of none; after ClusterError, no host may get them."""
+    if source.command:
+        _save_by_command(old, new, source)
+    elif old:
+        replace(old, new, source.path)
+    else:
+        create(new, source.path)
+
+
+def _save_by_command(old: Secrets | None, new: Secrets, source: Source) -> None:
+    if _stored(source) != old:
+        raise ClusterError(
+            f"{source.name} has changed while this ran", "Run this again; it reads the new content."
+        )
+    _run(source.store_command, text(new).encode())
+    if _stored(source) != new:
+        raise ClusterError(
+            "secrets_command does not print what secrets_store_command was given",
+            "No host has the new secrets. Let both commands use the same entry of the store.",
+        )
+
+
+def _stored(source: Source) -> Secrets | None:
+    return None if is_new(source) else read(source)
 
 
 def read(source: Source) -> Secrets:
@@ -79,20 +119,34 @@ def read_file(path: Path) -> Secrets:
     return parse(_content(path), str(path))
 
 
-def is_new(path: Path) -> bool:
-    """Return whether a deploy has yet to create the secrets in a file."""
-    return not path.exists() or bool(first_keys(path))
+def is_new(source: Source) -> bool:
+    """Return whether a deploy has yet to create the secrets; raises ClusterError."""
+    if not source.is_writable:
+        return False
+    content = _existing(source)
+    return content is None or bool(_only_keys(content, source.name))
 
 
-def first_keys(path: Path) -> dict[str, dict[str, str]]:
-    """Return the keys of repositories if a file has nothing else, as before the first deploy."""
-    values = document.load(_content(path), str(path)) if path.exists() else {}
+def _existing(source: Source) -> bytes | None:
+    """Return the content; None for a missing file, or an empty entry of a store."""
+    if source.command:
+        return output if (output := _run(source.command)).strip() else None
+    return _content(source.path) if source.path.exists() else None
+
+
+def first_keys(source: Source) -> dict[str, dict[str, str]]:
+    """Return the keys of repositories if there is nothing else, as before the first deploy."""
+    return _only_keys(_existing(source), source.name)
+
+
+def _only_keys(content: bytes | None, name: str) -> dict[str, dict[str, str]]:
+    values = {} if content is None else document.load(content, name)
     if [*values] != [REPOSITORIES]:
         return {}
     try:
         check_repositories(values[REPOSITORIES])
     except ClusterError as error:
-        raise ClusterError(f"{path}: {error.problem}", error.hint) from None
+        raise ClusterError(f"{name}: {error.problem}", error.hint) from None
     return dict(values[REPOSITORIES])
 
 
@@ -128,7 +182,7 @@ def create(secrets: Secrets, path: Path) -> None:
     """Write a new secrets file with mode 0600; raises ClusterError if there is one already."""
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        if first_keys(path):
+        if first_keys(Source("", path)):
             _write_temporary(secrets, path.resolve()).replace(path.resolve())
             return
         temporary = _write_temporary(secrets, path)
@@ -206,36 +260,37 @@ def _relative(path: Path) -> Path:
     return path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
 
 
-def _run(command: str) -> bytes:
+def _run(command: str, to_store: bytes = b"") -> bytes:
     """Return what a command prints. It runs without a shell and without a terminal."""
+    name, duty = ("secrets_store_command", "store") if to_store else ("secrets_command", "print")
     try:
         words = shlex.split(command)
         done = subprocess.run(
             words,
-            stdin=subprocess.DEVNULL,
+            input=to_store,
             capture_output=True,
             timeout=COMMAND_TIMEOUT,
             check=False,
         )
     except ValueError as error:
         raise ClusterError(
-            f"could not parse secrets_command: {str(error).lower()}", "Check its quotes."
+            f"could not parse {name}: {str(error).lower()}", "Check its quotes."
         ) from None
     except OSError as error:
         raise ClusterError(
-            f"could not run {words[0]} (secrets_command): {error.strerror}",
+            f"could not run {words[0]} ({name}): {error.strerror}",
             "The command runs without a shell. If it needs one, write sh -c '…'.",
         ) from None
     except subprocess.TimeoutExpired:
         raise ClusterError(
-            f"secrets_command ({words[0]}) timed out after {COMMAND_TIMEOUT} s",
+            f"{name} ({words[0]}) timed out after {COMMAND_TIMEOUT} s",
             "It cannot prompt for anything here. Log in or unlock its key before this run.",
         ) from None
     if done.returncode:
-        reason = _first_line(done.stderr, done.stdout) or "(no error message)"
+        reason = _first_line(done.stderr, to_store + done.stdout) or "(no error message)"
         raise ClusterError(
-            f"secrets_command ({words[0]}) failed with exit status {done.returncode}: {reason}",
-            "Run it by hand. It must print the content of a secrets file.",
+            f"{name} ({words[0]}) failed with exit status {done.returncode}: {reason}",
+            f"Run it by hand. It must {duty} the content of a secrets file.",
         )
     return done.stdout
 

@@ -32,6 +32,6 @@ EFFECTS = {
 }
 # Settings that belong to no component.
 HOST_NAMES = frozenset({"address", "zone", "replica_for", "replica_delay"})
-OTHER_NAMES = HOST_NAMES | {"secrets_file", "secrets_command"}
+OTHER_NAMES = HOST_NAMES | {"secrets_file", "secrets_command", "secrets_store_command"}
 KNOWN_NAMES = OTHER_NAMES | Options.model_fields.keys()
 KNOWN_NAMES |= {c.prefix + name for c in COMPONENTS.values() for name in c.model_fields}

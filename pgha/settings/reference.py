@@ -32,6 +32,7 @@ CHANGES = {
 # Settings that belong to no component: their values, and the effect of a change.
 OTHERS = {
     "secrets_file": ("a path, relative to the inventory", Effect.LATER),
+    "secrets_store_command": ('a command, or ""', Effect.LATER),
     "secrets_command": ('a command, or ""', Effect.LATER),
 }
 SECTION = re.compile(r"# --- (.+?) -+$")

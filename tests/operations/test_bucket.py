@@ -86,12 +86,13 @@ def test_new_describes_three_hosts_and_a_bucket(url: str, bucket: object, tmp_pa
     assert (groups["pgbackrest"], groups["haproxy"]) == ([], groups["postgres"])
     assert runpy.run_path(str(folder / "group_data/all.py"))["pgbackrest_bucket"] == bucket
     with pytest.raises(ClusterError, match="a text for each key"):
-        store.is_new(folder / "secrets.yml")
+        store.is_new(store.Source("", folder / "secrets.yml"))
 
 
 def test_the_first_deploy_completes_a_file_with_only_keys(tmp_path: Path) -> None:
     path = tmp_path / "secrets.yml"
     store.write_private(path, "repositories: {main: {key: mine}}")
-    assert store.is_new(path)
-    store.create(replace(SECRETS, repositories=store.first_keys(path)), path)
-    assert (store.is_new(path), store.read_file(path).key("main", "key")) == (False, "mine")
+    source = store.Source("", path)
+    assert store.is_new(source)
+    store.create(replace(SECRETS, repositories=store.first_keys(source)), path)
+    assert (store.is_new(source), store.read_file(path).key("main", "key")) == (False, "mine")

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from pgha.errors import ClusterError
 from pgha.inventory.validation import build_cluster
-from pgha.settings import COMPONENTS, HOST_NAMES, KNOWN_NAMES, parameters
+from pgha.settings import COMPONENTS, HOST_NAMES, KNOWN_NAMES, OTHER_NAMES, parameters
 from pgha.settings.options import Options
 from tests.support.clusters import DEFAULTS, ELSEWHERE, OFFSITE, REMOVED, cluster_with, five_hosts
 from tests.support.refusals import in_form, refusal
@@ -590,7 +590,7 @@ def test_the_defaults_are_valid_and_complete() -> None:
     assert DEFAULTS.keys() <= KNOWN_NAMES
 
 
-@pytest.mark.parametrize("name", sorted(DEFAULTS.keys() - {"secrets_file", "secrets_command"}))
+@pytest.mark.parametrize("name", sorted(DEFAULTS.keys() - OTHER_NAMES))
 def test_refuses_a_missing_setting(name: str) -> None:
     assert name in refusal(**{name: REMOVED}).problem
 

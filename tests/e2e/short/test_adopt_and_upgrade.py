@@ -7,18 +7,10 @@ import pytest
 
 from tests.e2e.support import adopting, states
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.adopting import ADDRESS, NETWORK, assert_nothing_is_lost, client
-from tests.e2e.support.moving import APT, pgha, writing
+from tests.e2e.support.adopting import ADDRESS, STANDALONE, assert_nothing_is_lost, client
+from tests.e2e.support.moving import pgha, writing
 from tests.e2e.support.upgrading import WITHOUT_ATTVER
 from tests.testbed import system
-
-STANDALONE = f"""
-{APT} postgresql-$version >/dev/null
-cd /etc/postgresql/$version/main
-echo "listen_addresses = '*'" >conf.d/own.conf && chmod 644 conf.d/own.conf
-echo 'host shop shop {NETWORK} scram-sha-256' >>pg_hba.conf
-systemctl restart postgresql@$version-main
-"""
 
 
 @pytest.fixture(scope="module")

@@ -8,7 +8,7 @@ import pytest
 
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.moving import Client
+from tests.e2e.support.moving import APT, Client
 from tests.testbed.hosts import known_hosts, ssh_key, subnet
 
 NETWORK = subnet(bed.NAME)
@@ -18,6 +18,13 @@ OTHER_HOSTS = (
     "--user", "deploy",
 )  # fmt: skip
 ADOPT, UNDO = ("adopt", "--confirm", "shop"), ("adopt", "--undo", "--confirm", "shop")
+STANDALONE = f"""
+{APT} postgresql-$version >/dev/null
+cd /etc/postgresql/$version/main
+echo "listen_addresses = '*'" >conf.d/own.conf && chmod 644 conf.d/own.conf
+echo 'host shop shop {NETWORK} scram-sha-256' >>pg_hba.conf
+systemctl restart postgresql@$version-main
+"""
 DATA = """
 CREATE ROLE shop LOGIN PASSWORD 'short';
 CREATE DATABASE shop OWNER shop;

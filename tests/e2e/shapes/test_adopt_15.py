@@ -1,0 +1,62 @@
+"""A server with PostgreSQL 15 is adopted under load, gets a disk for its WAL, and is upgraded."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from tests.e2e.support import adopting, deadlines, states
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.adopting import ADDRESS, NETWORK, STANDALONE, assert_nothing_is_lost, client
+from tests.e2e.support.folder import Folder
+from tests.e2e.support.moving import pgha, writing
+from tests.testbed.system import system_of
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Folder]:
+    states.enter_bare(PGHA_BASE="debian13-pg15", PGHA_NODES="1", PGHA_SHARED="1")
+    with pytest.MonkeyPatch.context() as patch:
+        yield Folder(adopting.make_home(tmp_path_factory.mktemp("home"), patch) / "shop")
+
+
+def test_the_adoption_keeps_all_writes(folder: Folder) -> None:
+    adopting.install({"node1": f"version=15\n{STANDALONE}"})
+    bed.sql("node1", f"ALTER SYSTEM SET wal_level = logical; {adopting.DATA}")
+    bed.on("node1", "systemctl restart postgresql@15-main")
+    hosts = [f"--{option}={ADDRESS['node1']}" for option in ("from", "haproxy", "backup")]
+    pgha("adopt", "shop", *hosts, "--clients", NETWORK, "--user=deploy", folder=folder.path.parent)
+    folder.configure(packages_pgdg_apt_url=system_of(bed.NAME).pgdg_apt_url)
+    direct = client("node1", 5432)
+    with writing(direct):
+        folder.run("pgha adopt --confirm shop")
+        direct.wait_for_write()
+    assert_nothing_is_lost("node1", direct)
+
+
+def test_the_wal_moves_with_the_next_start(folder: Folder) -> None:
+    folder.configure(postgresql_wal_dir="/wal/pgwal")
+    folder.run("pgha deploy -y")
+    bed.on("node1", "systemctl restart patroni")
+    bed.wait_until("a primary", bed.primary, deadlines.REJOIN)
+    assert bed.on("node1", "readlink ~postgres/15/main/pg_wal").startswith("/wal/pgwal/")
+
+
+def test_a_logical_slot_is_reported_and_stops_the_upgrade(folder: Folder) -> None:
+    bed.sql("node1", "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
+    report = folder.run("pgha check")
+    assert "cdc would be lost at a failover" in report
+    assert "could not be checked" not in report
+    assert "the slot cdc" in folder.refused("pgha upgrade --major 18 --confirm shop")
+    bed.sql("node1", "SELECT pg_drop_replication_slot('cdc')")
+
+
+def test_the_upgrade_keeps_all_writes(folder: Folder) -> None:
+    assert ": passed" in folder.run("pgha upgrade --major 18 --test")
+    pooled = client("node1", bed.POOLED)
+    with writing(pooled):
+        assert "checks passed" in folder.run("pgha upgrade --major 18 --confirm shop")
+        pooled.wait_for_write()
+    assert bed.sql("node1", "SHOW server_version_num").startswith("18")
+    assert_nothing_is_lost("node1", pooled)
