@@ -85,6 +85,8 @@ if [ -n "${{pid-}}" ]; then
   unit=$(sed -n 's|.*/system.slice/\(.*/\)\?\([^/]*[.]service\)$|\2|p' /proc/$pid/cgroup | head -n 1)
   bin=$(dirname "$(readlink /proc/$pid/exe)") file=$(readlink /proc/$pid/cwd)/postmaster.pid
   port=$(postgres sed -n 4p "$file") socket=$(postgres sed -n 5p "$file")
+  wal=${{file%/*}}/pg_wal
+  postgres test -L "$wal" && ! postgres mountpoint -q "$wal/" && echo "wal $(postgres readlink -f "$wal")"
   printf '%s\n' "unit $unit" "bin $bin" "socket $socket"
   [ -z "$socket" ] || postgres env PGOPTIONS='-c search_path=pg_catalog' PGCLIENTENCODING=UTF8 \
     "$bin/psql" -XAtqw -h "$socket" -p "$port" -U postgres -d postgres -c {shlex.quote(QUERY)} |
@@ -148,6 +150,7 @@ class HostBeforeAdoption(Fact[OldHost | None]):
             unit="".join(values["unit"]),
             bin="".join(values["bin"]),
             socket="".join(values["socket"]),
+            wal="".join(values["wal"]),
             server=json.loads(values["server"][0]) if values["server"] else None,
             patronictl=values["patronictl"],
             members=[OldMember(address=a, name=n, state=s) for a, n, s in members] or None,

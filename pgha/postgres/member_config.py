@@ -35,6 +35,8 @@ def parameters(node: Node) -> dict[str, Any]:
     settings = node.cluster.postgresql.parameters
     own: dict[str, Any] = {name: settings.get(name, value) for name, value in LONG_QUERIES.items()}
     own["hot_standby_feedback"] = "off"
+    if node.host.delay_seconds:  # each attempt logs a line, and may query the repository
+        own["wal_retrieve_retry_interval"] = "10s"
     if node.cluster.has_failover_slots:
         own["sync_replication_slots"] = "off"
     return own | (_sizes(node.hardware, settings) if node.hardware else {})

@@ -22,7 +22,7 @@ BARE = OldHost(
     flags=[], release="debian trixie", locales=["en_US.utf8"], listeners={22: "sshd"}, active=[],
     virtual_ips=[], packages=[], servers=0, unit="", bin="", socket="", server=None, patronictl=[],
     members=None, is_paused=False, connections=[], routers=[], has_tar=True, has_pgdg=True,
-    from_pip=[], stanzas={}, archives=[],
+    from_pip=[], stanzas={}, archives=[], wal="",
 )  # fmt: skip
 
 

@@ -81,6 +81,7 @@ class OldHost(TypedDict):
     + packages: extensions of PostgreSQL
     + servers: how many PostgreSQL servers run. The fields below are about the first.
     + unit: that runs it, "" if it is no systemd service
+    + wal: where its pg_wal links to; "" if that is no link, or one to a mount point
     + server: None if it does not let the user postgres log in
     + patronictl: with the arguments for the Patroni that runs it, or empty
     + members: None if patronictl fails
@@ -104,6 +105,7 @@ class OldHost(TypedDict):
     unit: str
     bin: str
     socket: str
+    wal: str
     server: OldServer | None
     patronictl: list[str]
     members: list[OldMember] | None

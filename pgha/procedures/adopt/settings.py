@@ -7,6 +7,7 @@ from typing import Any
 
 from pgha.procedures.adopt import OldHost, OldServer, Rule
 from pgha.settings.parameters import MANAGED, SETTINGS, is_safe
+from pgha.settings.types import AbsolutePath, accepts
 from pgha.systems.platforms import RELEASES
 
 # The health checks log in to this database. The users' own ones need not be in the settings.
@@ -27,11 +28,13 @@ def settings(old: OldHost, server: OldServer) -> dict[str, Any]:
     direct = [{"role": "all", "database": "all", "networks": networks(server["rules"])}]
     release = RELEASES.get(old["release"].rpartition(" ")[2])
     is_distribution = release and release.postgresql == str(version) and not old["has_pgdg"]
+    beside_wal = f"{old['wal'].rpartition('/')[0]}/pgha-wal"  # on the same disk, so no WAL moves
     return {
         "packages_source": "distribution" if is_distribution else "pgdg",
         "postgresql_version": version,
         "postgresql_port": int(running["port"]),
         "postgresql_data_dir": running["data_directory"].rstrip("/"),
+        "postgresql_wal_dir": beside_wal if accepts(AbsolutePath, beside_wal) else None,
         "postgresql_packages": sorted(filter(own.fullmatch, old["packages"])),
         "postgresql_parameters": parameters(server),
         "postgresql_access_rules": [

@@ -118,6 +118,8 @@ def lines(report: Report) -> list[str]:
         "parameters": "; ".join(removed) or "all still exist",
         "plans": plans if report.compared else "not compared: pg_stat_statements has no statements",
     }
+    if report.old.startswith("15."):
+        rows["plans"] = "not compared: that needs EXPLAIN (GENERIC_PLAN) of PostgreSQL 16"
     if report.errors:
         del rows["plans"]
     verdict = "passed" if report.passed else "failed"

@@ -1,10 +1,10 @@
-"""A server with PostgreSQL 15 is adopted under load, gets a disk for its WAL, and is upgraded."""
+"""A server with PostgreSQL 15 and its WAL elsewhere is adopted under load, and upgraded."""
 
 from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e.support import adopting, deadlines, states
+from tests.e2e.support import adopting, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.adopting import ADDRESS, NETWORK, STANDALONE, assert_nothing_is_lost, client
 from tests.e2e.support.folder import Folder
@@ -12,6 +12,12 @@ from tests.e2e.support.moving import pgha, writing
 from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long
+
+PG_WAL = "/var/lib/postgresql/15/main/pg_wal"
+MOVE_WAL = f"""
+systemctl stop postgresql@15-main && mkdir -m 755 /wal && mv {PG_WAL} /wal
+ln -s /wal/pg_wal {PG_WAL} && systemctl start postgresql@15-main
+"""
 
 
 @pytest.fixture(scope="module")
@@ -24,7 +30,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Folder]:
 def test_the_adoption_keeps_all_writes(folder: Folder) -> None:
     adopting.install({"node1": f"version=15\n{STANDALONE}"})
     bed.sql("node1", f"ALTER SYSTEM SET wal_level = logical; {adopting.DATA}")
-    bed.on("node1", "systemctl restart postgresql@15-main")
+    bed.on("node1", MOVE_WAL)
     hosts = [f"--{option}={ADDRESS['node1']}" for option in ("from", "haproxy", "backup")]
     pgha("adopt", "shop", *hosts, "--clients", NETWORK, "--user=deploy", folder=folder.path.parent)
     folder.configure(packages_pgdg_apt_url=system_of(bed.NAME).pgdg_apt_url)
@@ -33,14 +39,7 @@ def test_the_adoption_keeps_all_writes(folder: Folder) -> None:
         folder.run("pgha adopt --confirm shop")
         direct.wait_for_write()
     assert_nothing_is_lost("node1", direct)
-
-
-def test_the_wal_moves_with_the_next_start(folder: Folder) -> None:
-    folder.configure(postgresql_wal_dir="/wal/pgwal")
-    folder.run("pgha deploy -y")
-    bed.on("node1", "systemctl restart patroni")
-    bed.wait_until("a primary", bed.primary, deadlines.REJOIN)
-    assert bed.on("node1", "readlink ~postgres/15/main/pg_wal").startswith("/wal/pgwal/")
+    assert bed.on("node1", f"readlink {PG_WAL}") == "/wal/pg_wal"
 
 
 def test_a_logical_slot_is_reported_and_stops_the_upgrade(folder: Folder) -> None:
@@ -60,3 +59,4 @@ def test_the_upgrade_keeps_all_writes(folder: Folder) -> None:
         pooled.wait_for_write()
     assert bed.sql("node1", "SHOW server_version_num").startswith("18")
     assert_nothing_is_lost("node1", pooled)
+    assert bed.on("node1", f"readlink {PG_WAL}").startswith("/wal/pgha-wal/")
