@@ -132,7 +132,7 @@ def _repositories(applied: Record) -> list[str] | None:
     return None if others is None else [bucket.url_in(applied), *(each["name"] for each in others)]
 
 
-def applied_setting(node: Node, name: str) -> Any:
+def applied_setting(node: Node, name: str) -> object:
     """Return the value that a host has applied, or None. Changes also look outside their run."""
     others = [each.name for each in node.cluster.hosts] if run.task().locks else []
     records = (_read(node, each) for each in (*run.active_hosts(), *others))

@@ -25,7 +25,7 @@ def needs_subdirectory(node: Node) -> bool:
     """Return whether the data of this cluster is, or will be, one level below the setting."""
     path = node.cluster.postgresql.data_dir
     if applied := changes.applied_setting(node, "postgresql_data_dir"):
-        return bool(applied == f"{path}/{SUBDIRECTORY}")
+        return applied == f"{path}/{SUBDIRECTORY}"
     members = node.cluster.postgres_members if run.task().locks else ()
     listings = [*filter(None, (read_if_up(DirectoryListing, m.name, path=path) for m in members))]
     is_unused = all({*listing["names"]} <= {SUBDIRECTORY} for listing in listings)

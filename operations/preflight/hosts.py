@@ -56,9 +56,7 @@ def choose() -> None:
 def _refuse_examples(first: Connection) -> None:
     """Refuse an inventory that was not filled in. With secrets, the cluster may really be there."""
     secrets = store.source(os.environ, first.data.dict(), run.inventory_directory())
-    exists = secrets.command or (
-        os.access(secrets.path, os.F_OK) and not store.is_new(secrets)
-    )
+    exists = secrets.command or (os.access(secrets.path, os.F_OK) and not store.is_new(secrets))
     if not exists:
         logins = [each.data.get("ssh_hostname", each.name) for each in inventory]
         examples.refuse([*logins, *(each.address for each in run.cluster().hosts)], "the inventory")

@@ -101,7 +101,13 @@ def next_step(keys: Keys, member: Member) -> Step:
         return Step.REPORT if is_due and not member.is_primary else Step.WAIT
     # Until it streams from the new primary, its Patroni may be frozen or without etcd, and its
     # PostgreSQL would return to the old one.
-    return Step.LIFT if member.fence and member.follows_leader else Step.WAIT
+    has_left = member.follows_leader or _reads_only_archive(keys, member.name)
+    return Step.LIFT if member.fence and has_left else Step.WAIT
+
+
+def _reads_only_archive(keys: Keys, name: str) -> bool:
+    """Return whether a member is a delayed replica. Its Patroni connects it to no primary."""
+    return bool(keys.document(MEMBERS + name).get("tags", {}).get("nostream"))
 
 
 def _is_replaced(keys: Keys, name: str) -> bool:

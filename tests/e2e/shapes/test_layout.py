@@ -23,7 +23,7 @@ pytestmark = pytest.mark.long
 PROXY, REPORTS, DELAYED, HEALTH = "pgbackrest", 5002, 5003, 8080
 PORTS = (bed.RW, bed.RO, REPORTS, bed.POOLED)
 DATA, WAL = "/data/pgdata/pgdata", "/wal/pgwal"
-ZONES = {"node1": "a", "node2": "b", "node3": "b", "node4": "c", "node5": "c"}
+ZONES = {"node1": "b", "node2": "b", "node3": "a", "node4": "c", "node5": "c"}
 # Nothing can be renamed or hard-linked across bind mounts, as with disks.
 MOUNT = f"""
 umask 022
@@ -108,7 +108,7 @@ def test_the_first_deploy_warns_of_a_zone_and_sizes_the_small_replica(folder: Fo
     folder.create()
     folder.configure(
         postgresql_wal_dir=WAL, cluster_primary_zone="b", haproxy_health_port=HEALTH,
-        tls_client_names=[NAME],
+        tls_client_names=[NAME], haproxy_check_ms=3000,
     )  # fmt: skip
     folder.describe(bed.NODES, "_nodes[:3]", haproxy=PROXY, pgbackrest=PROXY)
     folder.inventory.write_text(folder.inventory.read_text() + PURPOSES)
@@ -173,7 +173,7 @@ def test_a_restore_to_before_an_accident_keeps_the_layout(folder: Folder) -> Non
     assert accident is not None
     folder.run(f"pgha restore --before {accident[0]} --confirm pgha")
     assert folder.sql("SELECT count(*) FROM written") == rows
-    folder.run("pgha reinit node1 -y")
+    folder.run("pgha reinit node3 -y")
     bed.wait_until("a healthy cluster", is_healthy, deadlines.REJOIN)
     assert_layout(folder)
 

@@ -266,3 +266,9 @@ def test_a_connection_is_alive_until_it_has_to_repeat_a_packet():
 def test_a_stall_lasts_until_more_is_confirmed(confirmed, seconds):
     stall = cancels.Stall()
     assert [stall.seconds(each, now) for now, each in enumerate(confirmed)][-1] == seconds
+
+
+def test_a_delayed_replica_lifts_its_fence_without_streaming():
+    member = Member("node3", frozenset({NODE1, NODE2}), fence=frozenset({NODE2}))
+    delayed = after(keys(), {"members/node3": json.dumps({"tags": {"nostream": True}})})
+    assert [gate.next_step(each, member) for each in (keys(), delayed)] == [Step.WAIT, Step.LIFT]
