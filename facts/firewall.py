@@ -40,3 +40,27 @@ class OtherFirewall(Fact[str]):
     @override
     def process(self, output: list[str]) -> str:
         return output[0]
+
+
+class CloudInit(Fact[str]):
+    """Return what firewalld has done to cloud-init on Debian or Ubuntu.
+
+    That is "removed" if a deploy has replaced it, "conflicts" if both start at boot, or "".
+    """
+
+    default = str
+
+    @override
+    def command(self) -> StringCommand:
+        return StringCommand(
+            "case $(dpkg-query -W -f '${db:Status-Status}' cloud-init 2>/dev/null) in"
+            " config-files) [ ! -e /etc/firewalld/policies/pgha.xml ] || echo removed;;"
+            " installed) [ -e /etc/cloud/cloud-init.disabled ]"
+            " || ! systemctl -q is-enabled firewalld 2>/dev/null"
+            " || ! systemctl show -p Before firewalld | grep -q network-pre"
+            " || echo conflicts;; esac"
+        )
+
+    @override
+    def process(self, output: list[str]) -> str:
+        return output[0]

@@ -90,6 +90,9 @@ CHECKS = (
         is_optional=True,
     ),
     Check("firewall", "", "all", firewall.collect, firewall.evaluate),
+    Check(
+        "cloud_init", "", "all", firewall.collect_cloud_init, firewall.cloud_init, is_optional=True
+    ),
     Check("selinux", "", "all", hosts.collect_denials, hosts.denials, is_optional=True),
     Check("ca", "", "first", tls.collect_ca, tls.ca),
     Check("certificates", "", "all", tls.collect_certificates, tls.certificates),

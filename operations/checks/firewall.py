@@ -5,6 +5,7 @@ from ipaddress import IPv4Address, IPv4Network
 from itertools import permutations
 from typing import NamedTuple
 
+from facts.firewall import CloudInit
 from facts.network import ConnectionErrors
 from operations import run
 from operations.checks.patroni import way_back_on
@@ -108,6 +109,25 @@ def evaluate(cluster: Cluster, connections: Connections) -> CheckResult:
         ' See "The firewall blocks a connection" in docs/troubleshooting.md.'
     )
     return result(evidence, problems, hint)
+
+
+def collect_cloud_init(node: Node, _: Secrets) -> object:
+    return (node.platform.is_debian and read(CloudInit)) or NOTHING
+
+
+def cloud_init(_: Cluster, found: Mapping[str, str]) -> CheckResult | None:
+    """firewalld has not replaced cloud-init, and does not disturb it at boot.
+
+    It only warns, and appears only if a host of Debian or Ubuntu is affected.
+    Do: See "firewalld and cloud-init" in docs/troubleshooting.md.
+    """
+    texts = {
+        "removed": "cloud-init was removed from {}, as deploys up to version 0.2 did for firewalld",
+        "conflicts": "{} may boot without firewall or network: firewalld and cloud-init conflict",
+    }
+    evidence = "; ".join(texts[state].format(name) for name, state in found.items())
+    hint = 'Replace firewalld: see "firewalld and cloud-init" in docs/troubleshooting.md.'
+    return CheckResult("warning", evidence, hint) if found else None
 
 
 def _may_connect(source: Host, rule: FirewallRule) -> bool:

@@ -320,6 +320,7 @@ def _outputs(name):
         "os-release": f"{_os_release}\npgha_sudo=yes\npgha_addresses=127.0.0.1,{_ADDRESSES[name]},",
         "PG_VERSION": _data(),
         "footprint.json 2>": "end",
+        "cloud-init.disabled": "",
         "db:Status-Status": "bash",
         "if [ -e /etc/pgha/ca.crt ]": "end",
         _re.compile("read_units *\n"): "end",

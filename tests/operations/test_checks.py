@@ -639,6 +639,12 @@ def test_firewall_with_a_stopped_service_is_a_warning(firewalled: Cluster, down:
     expect(found, "warning", down, "the port is closed or the service is down")
 
 
+def test_cloud_init_is_reported_only_for_affected_hosts(cluster: Cluster) -> None:
+    assert firewall.cloud_init(cluster, {}) is None
+    found = firewall.cloud_init(cluster, {"node1": "removed", "node2": "conflicts"})
+    expect(found, "warning", "removed from node1", "node2 may boot without")
+
+
 def test_firewall_ignores_lost_hosts(firewalled: Cluster) -> None:
     some = {k: v for k, v in connections(firewalled).items() if k not in ("node2", "pgbackrest")}
     expect(firewall.evaluate(firewalled, some), "ok", "4 forbidden")
