@@ -13,6 +13,7 @@ SYSCTL = "/etc/sysctl.d/90-pgha.conf"
 JOURNALD = "/etc/systemd/journald.conf.d/50-pgha.conf"
 LOGIND = "/etc/systemd/logind.conf.d/50-pgha.conf"
 WATCHDOG = "/etc/udev/rules.d/90-pgha-watchdog.rules"
+WATCHDOG_UNIT = "pgha-watchdog.service"
 # Debian's and Ubuntu's tools that install updates, and restart what uses them.
 UPDATE_TOOLS = {
     "/etc/apt/apt.conf.d/99pgha-unattended-upgrades": "system/unattended-upgrades.j2",
@@ -24,6 +25,8 @@ def deploy(node: Node) -> None:
     if not node.keeps_time:
         enable_chrony(node=node)
     configure(node=node)
+    if node.needs_watchdog:
+        provide_watchdog()
     if node.is_haproxy:
         pgbouncer.create_user()
 
@@ -54,7 +57,7 @@ def configure(node: Node) -> Commands:
     if node.is_postgres or node.is_haproxy:
         parameters = File(SYSCTL, files.render("system/sysctl.conf.j2", host=node.host))
         commands[parameters] = "" if node.in_container else f"sysctl -q -p {SYSCTL}"
-    if node.is_postgres and not node.in_container:
+    if node.needs_watchdog:
         rules = File(WATCHDOG, files.render("patroni/watchdog.rules.j2"))
         commands[rules] = "udevadm control --reload && udevadm trigger --sysname-match=watchdog"
     if node.platform.is_debian:
@@ -66,3 +69,24 @@ def configure(node: Node) -> Commands:
     for file, command in commands.items():
         if file in changed:
             yield from files.write([file], command)
+
+
+@operation("Provide a watchdog")
+def provide_watchdog() -> Commands:
+    """Load the kernel's own watchdog now and at each boot, unless the host has a device."""
+    unit = WATCHDOG_UNIT
+    desired = [File(f"/etc/systemd/system/{unit}", files.render(f"patroni/{unit}.j2"))]
+    current = files.read(desired, [unit])
+    changed = files.differing(desired, current)
+    if not changed and files.is_running(current, unit):
+        host.noop("already provided")
+        return
+    yield from files.write_and_run(
+        changed, f"systemctl -q enable {unit} && systemctl restart {unit}"
+    )
+
+
+def adds_watchdog(node: Node) -> bool:
+    """Return whether `deploy` is going to provide a watchdog on this host."""
+    unit = WATCHDOG_UNIT
+    return node.needs_watchdog and not files.is_running(files.read([], [unit]), unit)

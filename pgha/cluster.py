@@ -433,5 +433,10 @@ class Node:
         return bool(self.cluster.backup_peers(self.host))
 
     @property
+    def needs_watchdog(self) -> bool:
+        """Whether this is a database host with a kernel of its own."""
+        return self.is_postgres and not self.in_container
+
+    @property
     def uses_pgbackrest(self) -> bool:
         return self.is_postgres or self.host.is_repository

@@ -28,6 +28,7 @@ from operations.checks import (
     slots,
     tls,
     unfinished,
+    watchdog,
 )
 from operations.checks.report import print_report
 from operations.checks.result import NOTHING, Check, Findings
@@ -93,6 +94,7 @@ CHECKS = (
     Check(
         "cloud_init", "", "all", firewall.collect_cloud_init, firewall.cloud_init, is_optional=True
     ),
+    Check("watchdog", "postgres", "all", watchdog.collect, watchdog.evaluate, is_optional=True),
     Check("selinux", "", "all", hosts.collect_denials, hosts.denials, is_optional=True),
     Check("ca", "", "first", tls.collect_ca, tls.ca),
     Check("certificates", "", "all", tls.collect_certificates, tls.certificates),

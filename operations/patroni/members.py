@@ -23,7 +23,7 @@ from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
 from pgha.postgres import member_config
 from pgha.postgres.access import pg_hba, pg_ident
-from pgha.postgres.patroni_config import bootstrap_configuration
+from pgha.postgres.patroni_config import WATCHDOG_MARGIN, bootstrap_configuration
 from pgha.safety import PatroniMember
 from pgha.secrets import Secrets
 from pgha.systems.versions import Feature
@@ -212,7 +212,8 @@ def _patroni_config(node: Node, secrets: Secrets, has_gate: bool) -> File:
         programs={"pg_rewind": PG_REWIND, **wal_directory.wrappers(cluster)},
         pg_hba=pg_hba(cluster),
         pg_ident=pg_ident(cluster),
-        watchdog="off" if node.in_container else "automatic",
+        has_watchdog=node.needs_watchdog,
+        watchdog_margin=WATCHDOG_MARGIN,
         supports=supports,
     )
     check = VALIDATE if supports["quorum_validation"] else VALIDATE_EXCEPT_QUORUM

@@ -15,19 +15,25 @@ from operations.postgresql import unlogged
 from operations.preflight.releases import platform_of
 from operations.record import applied
 from operations.secrets import load_secrets, secrets_to_deploy
+from operations.system import adds_watchdog
 from operations.util.errors import report_errors
 from operations.util.reading import read
+from operations.util.run_state import per_run
 from operations.util.screen import confirm, warn
 from pgha.cluster import Node
-from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, plan
+from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, plan
 from pgha.inventory import zones
 from pgha.secrets import replaced_passwords
 from pgha.settings.types import Effect
-from pgha.text import some
+from pgha.text import listed, some
+
+_new_watchdogs = per_run(set[str])
 
 
 def prepare(node: Node) -> None:
     """Read what the plan says about this host alone."""
+    if run.includes_phase("system") and adds_watchdog(node):
+        _new_watchdogs().add(node.name)
     if run.includes_phase("packages"):
         packages.plan(node)
 
@@ -46,6 +52,8 @@ def announce(node: Node) -> None:
         if found.upgraded:
             upgrades = groups.setdefault("upgrades packages that new ones depend on", [])
             upgrades.append(f"{name}: {', '.join(found.upgraded)}")
+    if _new_watchdogs():
+        groups[new_watchdog(node.cluster)] = [listed(sorted(_new_watchdogs()))]
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
     lines = [f"This deploy of cluster {node.cluster.general.name}"]

@@ -10,7 +10,12 @@ from pgha.cluster import Cluster
 from pgha.deploy.record import Record, settings, version
 from pgha.errors import ClusterError
 from pgha.postgres import pools
-from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements
+from pgha.postgres.patroni_config import (
+    WATCHDOG_MARGIN,
+    dynamic_configuration,
+    merge,
+    names_statements,
+)
 from pgha.safety import lowers
 from pgha.secrets import Secrets, ca_rotation, replaced_passwords
 from pgha.settings import EFFECTS
@@ -87,6 +92,12 @@ def plan(
         _add_pools(groups, cluster, running.pool_limit, "pgbouncer_pool_size" in changed)
     _add_secrets(groups, secrets, applied)
     return dict(groups)
+
+
+def new_watchdog(cluster: Cluster) -> str:
+    """Return what it means that a host gets a watchdog."""
+    seconds = cluster.patroni.ttl - WATCHDOG_MARGIN
+    return f"arms a watchdog, which resets the primary's host if Patroni hangs for {seconds} s"
 
 
 def ends_sessions(groups: Iterable[str]) -> bool:

@@ -18,6 +18,9 @@ from pgha.tls import ServiceIdentity
 # With quorum commit, the quorum already decides which replica has every acknowledged commit. A
 # limit in bytes would only prevent a failover after a bulk load. 2**62 bytes is no limit.
 NO_LAG_LIMIT = 2**62
+# The watchdog resets the primary's host this many seconds before its leader lock expires. Patroni's
+# default of 5 leaves failsafe mode only 2 s when etcd hangs: see pgha/settings/profiles.py.
+WATCHDOG_MARGIN = 2
 
 # quorum: replicas confirm each commit. Without a replica, the primary continues alone.
 # strict: the same, but without a replica, commits wait.

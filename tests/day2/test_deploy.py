@@ -337,6 +337,7 @@ def test_a_change_that_would_break_the_cluster_or_the_host_is_refused(
     ("situation", "text"),
     [
         ("old_library", "new ones depend on\n    @fake/haproxy: libpq5\n"),
+        ("machine", "resets the primary's host if Patroni hangs for 18 s\n    @fake/node2\n"),
         ("iptables", "iptables -I INPUT -p tcp --dport 22 -s 10.0.0.41/32 -j ACCEPT"),
     ],
 )

@@ -27,6 +27,7 @@ from operations.checks import (
     report,
     routing,
     tls,
+    watchdog,
 )
 from operations.checks import etcd as etcd_check
 from operations.checks import patroni as patroni_check
@@ -643,6 +644,13 @@ def test_cloud_init_is_reported_only_for_affected_hosts(cluster: Cluster) -> Non
     assert firewall.cloud_init(cluster, {}) is None
     found = firewall.cloud_init(cluster, {"node1": "removed", "node2": "conflicts"})
     expect(found, "warning", "removed from node1", "node2 may boot without")
+
+
+def test_watchdog(cluster: Cluster) -> None:
+    assert watchdog.evaluate(cluster, {}) is None
+    expect(watchdog.evaluate(cluster, {"node1": "armed", "node2": "ready"}), "ok", "armed on node1")
+    found = watchdog.evaluate(cluster, {"node1": "unused", "node2": "missing", "node3": None})
+    expect(found, "warning", "node1 has not armed", "node2 has no watchdog", "watchdog of node3")
 
 
 def test_firewall_ignores_lost_hosts(firewalled: Cluster) -> None:

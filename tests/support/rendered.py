@@ -64,6 +64,7 @@ OPERATIONS: dict[str, list[Any]] = {
     "etcd": [packages.install, etcd_auth.update_credentials, etcd.start],
     "postgres": [
         system.configure,
+        system.provide_watchdog,
         ssh_trust.exchange_keys,
         pgbackrest.configure_database_host,
         patroni.configure,

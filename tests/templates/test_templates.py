@@ -391,7 +391,11 @@ def test_replicas_are_created_from_the_repository_first(platform: str) -> None:
 
 
 def test_patroni_uses_the_watchdog_except_in_containers() -> None:
-    assert patroni_yml("debian")["watchdog"] == {"mode": "automatic"}
+    assert patroni_yml("debian")["watchdog"] == {
+        "mode": "automatic",
+        "device": "/dev/watchdog",
+        "safety_margin": 2,
+    }
     case = {"facts": BARE, "arguments": {"in_container": True}}
     text = harness.run(patroni.configure, case).files[PATRONI["debian"]]
     assert yaml.safe_load(text)["watchdog"] == {"mode": "off"}

@@ -1,0 +1,5 @@
+facts:
+  FilesAndUnits:
+    paths: desired
+    units: {pgha-watchdog.service: running}
+noop: already provided
