@@ -5,7 +5,7 @@ PYTHON ?= python3
 BIN := .venv/bin
 
 .PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
-    test-bucket test-upgrades test-lifecycle test-sites test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
+    test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-all \
     bench bench-accidents bench-failover bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
 
@@ -103,6 +103,10 @@ test-lifecycle: .venv/ready  ## grow a cluster from one host to five, shrink it 
 test-sites: export PGHA_TESTBED = pgha-test
 test-sites: .venv/ready  ## add a second site, change between both, and lose one (an hour)
 	$(call on_containers,--exitfirst -rP $(SITE_TESTS))
+
+test-vm: export PGHA_TESTBED = pgha-test
+test-vm: .venv/ready  ## reboot, reset and disturb a member on a virtual machine
+	$(call on_containers,-rP tests/e2e/test_vm.py)
 
 test-import: export PGHA_TESTBED = pgha-test
 test-import: .venv/ready  ## import a database under load, and take the way back; PGHA_MEGABYTES is its size

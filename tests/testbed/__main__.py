@@ -33,7 +33,11 @@ def up(testbed: str, nodes: int, base: str | None, is_hardened: bool, with_outsi
     if with_outsider or outsider(testbed).container in containers.states(testbed):
         members.append(outsider(testbed))
     containers.ensure_network(testbed)
-    containers.ensure_running(testbed, members, lambda _: tag)
+    containers.ensure_running(
+        testbed,
+        members,
+        lambda host: image.ensure_machine_image(system) if host.is_virtual else tag,
+    )
     containers.ensure_reachable(testbed, members)
     if old := containers.of_another_image(testbed, tag):
         say(f"created from an older image; `down` and `up` replace them: {', '.join(old)}")

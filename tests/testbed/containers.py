@@ -6,16 +6,18 @@ import subprocess
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
 from typing import TypeVar
 
 from tests.testbed.engine import TestbedError, apt_install, can_install, docker, say
-from tests.testbed.hosts import Host, known_hosts, ssh_key, subnet
-from tests.testbed.image import SNAPSHOT_IMAGE
+from tests.testbed.hosts import VIRTUAL, Host, known_hosts, ssh_key, subnet
+from tests.testbed.image import SNAPSHOT_IMAGE, VM_IMAGE
 
 T = TypeVar("T")
 
 LABEL = "pgha.testbed"
 _READY_SECONDS = 120
+BOOT_SECONDS = 900  # of a virtual machine whose processor is emulated
 _PARALLEL = 8
 
 # The states of a container whose removal was interrupted, for example because Docker was stopped.
@@ -64,7 +66,9 @@ def of_another_image(testbed: str, image: str) -> list[str]:
         *("--format", "{{.Names}} {{.Image}}"),
     )
     images = (line.split() for line in output.splitlines())
-    return sorted(n for n, used in images if used != image and not used.startswith(SNAPSHOT_IMAGE))
+    return sorted(
+        n for n, used in images if used != image and not used.startswith((SNAPSHOT_IMAGE, VM_IMAGE))
+    )
 
 
 def ensure_network(testbed: str) -> None:
@@ -106,9 +110,22 @@ def _run_command(testbed: str, host: Host, image: str) -> list[str]:
     return [
         *("run", "--detach", "--name", host.container, "--hostname", host.name),
         *("--network", testbed, "--ip", host.address, "--label", f"{LABEL}={testbed}"),
-        *_RUN_FLAGS,
+        *(_machine_flags() if host.is_virtual else _RUN_FLAGS),
         image,
     ]
+
+
+def _machine_flags() -> list[str]:
+    """Return what QEMU needs. For an ordinary kernel, KVM needs the processor's support."""
+    is_supported = {"vmx", "svm"} & {*Path("/proc/cpuinfo").read_text().split()}
+    kvm = ["--device", "/dev/kvm"] if is_supported and Path("/dev/kvm").exists() else []
+    share = ["--cpu-shares", "16384"]  # on a busy machine, its watchdog would reset it otherwise
+    return ["--cap-add", "NET_ADMIN", "--device", "/dev/net/tun", "--tmpfs", "/run", *share, *kvm]
+
+
+def inside(container: str, user: str = "root") -> list[str]:
+    """Return the arguments of `docker exec` that come before a command for a container's host."""
+    return [container, "in-guest", user] if container.endswith(VIRTUAL) else ["-u", user, container]
 
 
 def ensure_reachable(testbed: str, hosts: Sequence[Host]) -> None:
@@ -143,18 +160,20 @@ def _ensure_key(testbed: str) -> str:
 
 
 def _wait_for_systemd(host: Host, public_key: str) -> tuple[str, list[str]]:
-    deadline = time.monotonic() + _READY_SECONDS
+    seconds = BOOT_SECONDS if host.is_virtual else _READY_SECONDS
+    deadline = time.monotonic() + seconds
     state = "unknown"
     while time.monotonic() < deadline:
         output = docker(
-            *("exec", host.container, "sh", "-c", _AUTHORIZE_KEY, "sh", public_key), check=False
+            *("exec", *inside(host.container), "sh", "-c", _AUTHORIZE_KEY, "sh", public_key),
+            check=False,
         )
         state, *host_keys = output.splitlines() or ["not running"]
         if host_keys:
             return state, host_keys
-        time.sleep(0.3)
+        time.sleep(5 if host.is_virtual else 0.3)
     raise TestbedError(
-        f"systemd in {host.container} is {state} after {_READY_SECONDS} s",
+        f"systemd in {host.container} is {state} after {seconds} s",
         f"Look at `docker logs {host.container}` and"
         f" `docker exec {host.container} systemctl --failed`.",
     )

@@ -29,6 +29,7 @@ from pgha.inventory.validation import build_cluster
 from pgha.systems import platforms
 from pgha.systems.platforms import Platform
 from pgha.tls import PATRONI_CURL
+from tests.testbed.containers import inside
 from tests.testbed.hosts import STATE, SUBNETS, hosts, secrets_file, virtual_ip
 from tests.testbed.system import system_of
 
@@ -84,7 +85,7 @@ def release(commit: str) -> Path:
 
 def docker_exec(container: str, command: str, user: str = "root") -> list[str]:
     """Return the command that runs a shell command in a container."""
-    return ["docker", "exec", "-i", "-u", user, container, "bash", "-c", command]
+    return ["docker", "exec", "-i", *inside(container, user), "bash", "-c", command]
 
 
 class DockerControl:

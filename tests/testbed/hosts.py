@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 SUBNETS = {
@@ -15,6 +15,8 @@ SUBNETS = {
 }
 MAX_NODES = 15
 ETCD_MEMBERS = 3
+# A container whose name ends like this runs its host as a virtual machine.
+VIRTUAL = "-vm"
 
 
 @dataclass(frozen=True)
@@ -26,11 +28,16 @@ class Host:
     container: str
     groups: tuple[str, ...] = ()
 
+    @property
+    def is_virtual(self) -> bool:
+        return self.container.endswith(VIRTUAL)
+
 
 def hosts(testbed: str, nodes: int | None = None) -> list[Host]:
     """Return the cluster's hosts, ordered by address.
 
-    With PGHA_SHARED=1, HAProxy runs on the database hosts.
+    With PGHA_SHARED=1, HAProxy runs on the database hosts. PGHA_VM=1 adds a database host that is
+    a virtual machine.
 
     + nodes: number of database hosts; None for the one that the environment selects
     """
@@ -47,7 +54,11 @@ def hosts(testbed: str, nodes: int | None = None) -> list[Host]:
     default = "1" if testbed == "pgha" else "0"
     monitoring = ("monitoring",) if os.environ.get("PGHA_MONITORING", default) == "1" else ()
     table += [("pgbackrest", 41, ("pgbackrest", *monitoring))]
-    return [_host(testbed, name, last, groups) for name, last, groups in table]
+    found = [_host(testbed, name, last, groups) for name, last, groups in table]
+    if os.environ.get("PGHA_VM") == "1":
+        machine = _host(testbed, f"node{nodes + 1}", 11 + nodes, ("postgres",))
+        found.insert(nodes, replace(machine, container=machine.container + VIRTUAL))
+    return found
 
 
 def outsider(testbed: str) -> Host:

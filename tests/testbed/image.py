@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from pgha.systems.platforms import Platform
 from tests.testbed.engine import apt_install, can_install, docker, run_visibly, say
 from tests.testbed.hosts import STATE
 from tests.testbed.system import LOCAL_PACKAGES, System
@@ -16,6 +17,7 @@ EL, PGDG, EXPERIMENTAL = FOLDER / "el", FOLDER / "pgdg", FOLDER / "experimental"
 HOST_IMAGE, DEBIAN_IMAGE, EL_IMAGE, PGDG_IMAGE = "pgha-host", "pgha-base", "pgha-el", "pgha-pgdg"
 EXPERIMENTAL_IMAGE, SNAPSHOT_IMAGE = "pgha-experimental", "pgha-snapshot"
 PG15, PG15_IMAGE = FOLDER / "pg15", "pgha-pg15"
+VM, VM_IMAGE = FOLDER / "vm", "pgha-vm"
 LABEL = "pgha.inputs"
 # By base, the release that this machine can build with mmdebstrap.
 DEBIAN_RELEASES = {"debian13": "trixie", "debian13-pg17": "trixie", "forky": "forky"}
@@ -38,6 +40,16 @@ def ensure_image(system: System, is_hardened: bool = False) -> str:
     sources = [FOLDER / "Dockerfile", FOLDER / "entrypoint.sh", *files]
     _ensure_built(image, FOLDER, sources, {"BASE": _base_image(system)}, stage)
     return image
+
+
+def ensure_machine_image(system: System) -> str:
+    """Return the image of a container that runs a virtual machine with this system."""
+    sources = sorted(file for file in VM.rglob("*") if file.is_file())
+    base = ensure_image(system)
+    platform = Platform("debian", "trixie", system.postgresql_version)
+    packages = platform.packages(frozenset({"postgres"}), with_chrony=False)
+    arguments = {"BASE": base, "PACKAGES": " ".join(packages)}
+    return _ensure_built_in_stages(base.replace(HOST_IMAGE, VM_IMAGE), VM, sources, arguments)
 
 
 def version(system: System) -> str:
@@ -167,7 +179,7 @@ def remove_images() -> list[str]:
         "images", "--filter", f"label={LABEL}", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}"
     )
     ours = {HOST_IMAGE, DEBIAN_IMAGE, EL_IMAGE, PGDG_IMAGE, EXPERIMENTAL_IMAGE, SNAPSHOT_IMAGE}
-    ours |= {PG15_IMAGE, "<none>"}
+    ours |= {PG15_IMAGE, VM_IMAGE, "<none>"}
     images = [line.split() for line in output.splitlines() if line.split(":")[0] in ours]
     if images:
         # Docker lists the newest images first, so derived images are removed before their base.

@@ -3,8 +3,9 @@
 They only end a test that hangs. tests/bench/ measures durations.
 """
 
-TESTBED_UP = 600
+TESTBED_UP = 1200  # may build and boot a virtual machine
 DEPLOY = 600
+EMULATED_DEPLOY = 3600  # to a virtual machine without KVM
 COMMAND = 120
 INSTALL = 600
 SERVICE_BACK = 120

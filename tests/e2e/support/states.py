@@ -27,6 +27,7 @@ SOURCES = (
     "operations/**/*.py", "pgha/**/*.py", "pgha_cli/**/*.py", "templates/*/*",
 )  # fmt: skip
 BUILDERS = ("states.py", "sites.py", "folder.py", "firewalls.py")
+ONE_NODE = {"PGHA_NODES": "1", "PGHA_SHARED": "1"}
 STOP_REPLICA = "test ! -e /data/pgdata/standby.signal || systemctl stop patroni; apt-get clean"
 
 
@@ -84,6 +85,10 @@ def _deploy_with_firewalls() -> None:
     bed.deploy()
 
 
+def _deploy_with_machine() -> None:
+    bed.deploy(*control.probe_access(bed.NAME), timeout=deadlines.EMULATED_DEPLOY)
+
+
 def _upgrade_to_pgdg() -> None:
     change_settings(packages_source="pgdg")
     bed.deploy()
@@ -101,6 +106,8 @@ PG17 = State("pg17", _deploy_17)
 PG17_OF_PGDG = State("pg17-of-pgdg", _upgrade_to_pgdg, PG17)
 # Each host had another firewall before, or none.
 FIREWALLS = State("firewalls", _deploy_with_firewalls, None, {"PGHA_SHARED": "1"})
+# node2 is a virtual machine.
+WITH_VM = State("vm", _deploy_with_machine, None, {**ONE_NODE, "PGHA_VM": "1"})
 TWO_SITES = State("two-sites", sites.deploy_both, None, {"PGHA_NODES": "6"}, sites.roles)
 
 
@@ -152,5 +159,6 @@ def _version(base: str) -> str:
     """Return a hash of everything that the hosts of a state depend on."""
     files = [path for pattern in SOURCES for path in sorted(control.product().glob(pattern))]
     files += [bed.ROOT / "tests/e2e/support" / name for name in BUILDERS]
+    files += sorted(path for path in image.VM.rglob("*") if path.is_file())
     contents = b"\0".join(path.read_bytes() for path in files)
     return hashlib.sha256(contents + image.version(system.choose(base)).encode()).hexdigest()

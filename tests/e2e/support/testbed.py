@@ -38,7 +38,7 @@ CURL = f"curl --silent --show-error --noproxy '*' --max-time 5 --cacert {CA_FILE
 
 
 # What the user has selected, before any module has changed it.
-_VARIABLES = ("PGHA_NODES", "PGHA_BASE", "PGHA_SHARED", "PGHA_MONITORING")
+_VARIABLES = ("PGHA_NODES", "PGHA_BASE", "PGHA_SHARED", "PGHA_MONITORING", "PGHA_VM")
 _SELECTED = {name: os.environ.get(name) for name in _VARIABLES}
 
 
@@ -78,18 +78,18 @@ command = control.pyinfra
 """Return the command that runs pyinfra on this testbed."""
 
 
-def pyinfra(*arguments: str) -> Run:
+def pyinfra(*arguments: str, timeout: float = deadlines.DEPLOY) -> Run:
     """Run pyinfra in the repository's root, and wait for its end."""
     process = subprocess.run(
         command(*arguments), cwd=control.product(), capture_output=True, text=True,
-        timeout=deadlines.DEPLOY,
+        timeout=timeout,
     )  # fmt: skip
     return Run(process.returncode, process.stdout, process.stderr)
 
 
-def deploy(*arguments: str) -> Run:
+def deploy(*arguments: str, timeout: float = deadlines.DEPLOY) -> Run:
     """Deploy; if that fails, fail the test with pyinfra's log."""
-    run = pyinfra("deploy.py", "-y", "--json", *arguments)
+    run = pyinfra("deploy.py", "-y", "--json", *arguments, timeout=timeout)
     assert run.code == 0, run.stderr[-4000:]
     return run
 
