@@ -21,6 +21,7 @@ SETTINGS = ("secrets_file", "secrets_command", "secrets_store_command")
 # Seconds that a secrets command may take. The user may have to touch a security key.
 COMMAND_TIMEOUT = 120
 LONGEST_QUOTE = 200
+MOVE_FOLDER = "as on a Windows drive in WSL, move the folder to your home directory in Linux."
 # A value after "role:" or "role=" that could be a password: letters and digits, but no path.
 PASSWORD_LIKE = re.compile(rf"([:=]\s*)(?=\S*\d)(?=\S*[a-zA-Z])[^\s/]{{{SHORTEST},}}")
 
@@ -159,7 +160,10 @@ def _content(path: Path) -> bytes:
             "Set secrets_file to a file that you may read.",
         ) from None
     if mode & 0o077:
-        raise ClusterError(f"other users can read {path}", f"Run `chmod 600 {path}`.")
+        raise ClusterError(
+            f"other users can read {path}",
+            f"Run `chmod 600 {path}`. If that has no effect, {MOVE_FOLDER}",
+        )
     return content
 
 
@@ -220,7 +224,7 @@ def replace(old: Secrets, new: Secrets, path: Path) -> None:
 def write_private(path: Path, content: str) -> None:
     """Write a new file with mode 0600; raises ClusterError if there is one already."""
     try:
-        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        descriptor = _create_private(path)
     except OSError as error:
         raise ClusterError(
             f"could not create {path}: {error.strerror}", "Move it away, or use another directory."
@@ -229,10 +233,23 @@ def write_private(path: Path, content: str) -> None:
         file.write(content)
 
 
+def _create_private(path: Path) -> int:
+    """Return the descriptor of a new file; raises ClusterError if others could read it."""
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    if os.fstat(descriptor).st_mode & 0o077:
+        os.close(descriptor)
+        path.unlink()
+        raise ClusterError(
+            f"cannot keep secrets in {path.parent.resolve()}: other users could read them",
+            f"Where a file system ignores permissions, {MOVE_FOLDER}",
+        )
+    return descriptor
+
+
 def _write_temporary(secrets: Secrets, path: Path) -> Path:
     """Write the secrets to a new file beside `path`, and flush it to the disk."""
     temporary = path.with_name(f".{path.name}.{os.getpid()}")
-    descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    descriptor = _create_private(temporary)
     try:
         with os.fdopen(descriptor, "w") as file:
             file.write(text(secrets))

@@ -1,5 +1,6 @@
 """Sources of secrets: their order, and commands that print secrets."""
 
+import os
 import shlex
 import sys
 from pathlib import Path
@@ -107,3 +108,15 @@ def test_refuses_a_command_that_hangs() -> None:
     with patch.object(store, "COMMAND_TIMEOUT", 0.2), pytest.raises(ClusterError) as caught:
         read(Source(python("import time; time.sleep(60)"), Path()))
     assert "timed out after" in in_form(caught.value).problem
+
+
+def test_no_secret_is_written_where_permissions_have_no_effect(tmp_path: Path) -> None:
+    def open_for_all(path: Path, *_: int) -> int:
+        descriptor = os_open(path, os.O_CREAT | os.O_WRONLY)
+        path.chmod(0o777)
+        return descriptor
+
+    os_open = os.open
+    with patch("os.open", open_for_all), pytest.raises(ClusterError, match="Windows drive in WSL"):
+        store.create(SECRETS, tmp_path / "secrets.yml")
+    assert [*tmp_path.iterdir()] == []
