@@ -6,7 +6,7 @@ BIN := .venv/bin
 
 .PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
-    test-el test-el8 test-el9 test-all \
+    test-el test-el8 test-el9 test-el10 test-all \
     bench bench-accidents bench-failover bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
@@ -156,12 +156,13 @@ el-smoke: export PGHA_BASE = el8
 el-smoke: .venv/ready  ## deploy twice and check, on emulated Enterprise Linux 8
 	$(call on_containers,-m smoke tests/e2e)
 
-test-el: test-el8 test-el9  ## deploy, fail over, back up and restore on emulated Enterprise Linux 8 and 9
+test-el: test-el8 test-el9 test-el10  ## deploy, fail over, back up and restore on emulated Enterprise Linux 8 to 10
 
-test-el8 test-el9: export PGHA_TESTBED = pgha-test
+test-el8 test-el9 test-el10: export PGHA_TESTBED = pgha-test
 test-el8: export PGHA_BASE = el8
 test-el9: export PGHA_BASE = el9
-test-el8 test-el9: .venv/ready
+test-el10: export PGHA_BASE = el10
+test-el8 test-el9 test-el10: .venv/ready
 	$(call on_containers,-m el tests/e2e)
 
 test-all: lint unit  ## run every module and system, or some: SUITES="sites el8"; it can be resumed

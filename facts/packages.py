@@ -87,19 +87,37 @@ APT_EFFECTS = """
 apt-get $options -s install --no-install-recommends "$@" | awk '$1 == "Remv" { print "removed", $2 }
   $1 == "Inst" { print ($3 ~ /^[[]/ ? "upgraded" : "added"), $2 }'
 """
+# A table with headings such as "Upgrading:". With strict=0, unknown packages are left out.
+DNF_EFFECTS = """
+dnf --assumeno --setopt=strict=0 install "$@" | awk '/^[^ ]/ { kind = "" }
+  /^Installing/ { kind = "added" } /^(Up|Down)grading/ { kind = "upgraded" }
+  /^Removing/ { kind = "removed" } kind && /^ [^ ]/ { print kind, $1 }
+  $1 == "replacing" { sub(/[.][^.]*$/, "", $2); print "removed", $2 }'
+"""
 
 
-class SideEffects(Fact[Transaction]):
-    """Return what an installation with apt would do; nothing if it would fail.
-
-    + is_preview: apt's package lists may be outdated, and must stay so
-    + pgdg: for such a preview, the URL and suite of a repository that the host is going to get
-    """
+class _Effects(Fact[Transaction]):
+    """Return what an installation would do; nothing if it would fail."""
 
     @staticmethod
     @override
     def default() -> Transaction:
         return Transaction([], [], [], [])
+
+    @override
+    def process(self, output: list[str]) -> Transaction:
+        found = self.default()
+        for kind, name in map(str.split, output):
+            getattr(found, kind).append(name)
+        return found
+
+
+class AptEffects(_Effects):
+    """Return what an installation with apt would do.
+
+    + is_preview: apt's package lists may be outdated, and must stay so
+    + pgdg: for such a preview, the URL and suite of a repository that the host is going to get
+    """
 
     @override
     def command(self, names: list[str], is_preview: bool = False, pgdg: str = "") -> StringCommand:
@@ -109,12 +127,19 @@ class SideEffects(Fact[Transaction]):
             f" set -- {shlex.join(names)}{script.rstrip()}"
         )
 
+
+class DnfEffects(_Effects):
+    """Return what an installation with dnf would do.
+
+    + options: more arguments, as words of the shell
+    """
+
     @override
-    def process(self, output: list[str]) -> Transaction:
-        found = self.default()
-        for kind, name in map(str.split, output):
-            getattr(found, kind).append(name)
-        return found
+    def command(self, names: list[str], options: str = "") -> StringCommand:
+        return StringCommand(
+            f"exec 2>/dev/null; export LC_ALL=C; set -- {options} {shlex.join(names)}"
+            + DNF_EFFECTS.rstrip()
+        )
 
 
 class PackageUpdates(Fact[list[Update] | None]):

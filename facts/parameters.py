@@ -28,8 +28,14 @@ ISOLATED = {
 SECONDS = 60
 # systemd removes the instance and its files, even if the connection is lost.
 _UNIT = (
-    "systemd-run --quiet --wait --pipe --collect -p User=postgres -p PrivateTmp=yes"
+    "systemd-run --quiet --wait --collect -p User=postgres -p PrivateTmp=yes"
     f" -p KillSignal=SIGQUIT -p RuntimeMaxSec={SECONDS}"
+)
+# With --pipe, SELinux would have to let systemd use sshd's pipes: Enterprise Linux 10 does not.
+_RUN = (
+    """own=$(mktemp -d /run/pgha-parameters.XXXXXX) && trap 'rm -rf "$own"' EXIT && cd "$own" &&"""
+    " cat >script && install -o postgres /dev/null output && chgrp postgres . && chmod 750 . &&"
+    f' {{ {_UNIT} sh -c "sh $own/script >$own/output 2>&1" 2>&1; cat output; }}'
 )
 _SCRIPT = """
 cd /tmp; PATH={bin}:$PATH
@@ -76,8 +82,7 @@ class TemporaryInstance(Fact[Start | None]):
     """Start PostgreSQL with parameters, without TCP, replication, archiving and large buffers.
 
     None means that PostgreSQL is not installed, or that the host did not answer. The script comes
-    over stdin: systemd expands $ and % in arguments, and SELinux does not let it read the pipe of a
-    shell (Enterprise Linux 8).
+    over stdin: systemd expands $ and % in arguments.
     """
 
     @override
@@ -85,7 +90,7 @@ class TemporaryInstance(Fact[Start | None]):
         return StringCommand(
             "if test -x", QuoteString(f"{bin_dir}/postgres"), "; then",
             f"echo MemTotal: $({MEMORY}); grep -E '^(CommitLimit|HugePages_Total):' /proc/meminfo;"
-            f" echo overcommit $(cat /proc/sys/vm/overcommit_memory); {_UNIT} sh 2>&1 || true; fi",
+            f" echo overcommit $(cat /proc/sys/vm/overcommit_memory); {_RUN}; fi",
         )  # fmt: skip
 
     @override

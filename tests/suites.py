@@ -28,6 +28,7 @@ SYSTEMS = {
     "forky-pg19": "smoke or debian_smoke",
     "el8": "el",
     "el9": "el",
+    "el10": "el",
 }
 # Each fault once, and the same rounds of the search each time.
 OPTIONS = {

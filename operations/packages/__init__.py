@@ -51,9 +51,26 @@ def deploy(node: Node) -> None:
 def plan(node: Node) -> None:
     """Find out what `deploy` would do to the packages that this host has (ClusterError)."""
     missing = missing_here(node)
-    if missing and node.platform.is_debian:
-        side_effects.plan(node, [*missing, *footprint.missing_tools(node)])
-        _refuse_unknown(node, side_effects.planned()[node.name].unknown)
+    if not missing:
+        return
+    if not node.platform.is_debian:
+        _require_exporters(node, missing)
+    names = dnf.for_server(missing, versions(node, node.name))
+    side_effects.plan(node, [*names, *footprint.missing_tools(node)])
+    _refuse_unknown(node, side_effects.planned()[node.name].unknown)
+
+
+def _require_exporters(node: Node, missing: list[str]) -> None:
+    """Refuse (ClusterError) to monitor Enterprise Linux without a repository for the exporters."""
+    names = [name for name in missing if name.endswith("_exporter")]
+    available = read(AvailablePackages, family="el", names=names) if names else {}
+    if unknown := [name for name in names if name not in available]:
+        raise ClusterError(
+            f"cannot monitor {node.name}: its package repositories lack {', '.join(unknown)},"
+            " and so do PGDG and EPEL",
+            "Add a repository with the packages that docs/monitoring.md lists. Or leave out the"
+            " group monitoring and the setting monitoring_networks.",
+        )
 
 
 def needed(node: Node) -> list[str]:
@@ -123,20 +140,22 @@ def install(node: Node, names: list[str]) -> Commands:
     if not missing:
         host.noop("already installed")
         return
+    missing = dnf.for_server(missing, installed)
     if state.is_executing:
         refuse_unavailable(node, missing)
-    yield from tool.install(dnf.for_server(missing, installed), OR_HINT)
+        if dnf.SSHD in side_effects.check(node, missing):
+            missing.append(dnf.SSHD)
+    yield from tool.install(missing, OR_HINT)
 
 
 def refuse_unavailable(node: Node, missing: list[str]) -> None:
-    """Refuse (ClusterError) to install anything if a package is too old, unknown or conflicts."""
+    """Refuse (ClusterError) to install anything if a package is too old or unknown."""
     platform = node.platform
     available = read(AvailablePackages, family=platform.family, names=missing)
     refuse_old(node.name, platform, available)
     # dnf names missing packages itself, and finds some of them under another name.
     if platform.is_debian:
         _refuse_unknown(node, [name for name in missing if name not in available])
-        side_effects.check(node, missing)
 
 
 def _refuse_unknown(node: Node, unknown: list[str]) -> None:
@@ -167,7 +186,7 @@ def hold(node: Node, names: list[str]) -> Commands:
     if node.platform.is_debian:
         yield StringCommand("apt-mark hold", *quoted)
     else:
-        yield StringCommand("dnf -y -q install python3-dnf-plugin-versionlock", OR_HINT)
+        yield StringCommand(dnf.ensure("python3-dnf-plugin-versionlock"), OR_HINT)
         yield StringCommand("dnf -q versionlock add", *quoted)
 
 

@@ -1,9 +1,10 @@
-"""What an installation with apt does to the packages that a host has already.
+"""What an installation does to the packages that a host has already.
 
 It removes none. A new package may need a newer version of another one, which the plan names.
 """
 
-from facts.packages import SideEffects, Transaction
+from facts.packages import AptEffects, Transaction
+from operations.packages import dnf
 from operations.util.reading import read
 from operations.util.run_state import per_run
 from pgha.cluster import Node
@@ -17,15 +18,18 @@ planned = per_run(dict[str, Transaction])
 def plan(node: Node, missing: list[str]) -> None:
     """Note the upgrades for the plan; raises ClusterError if a package would be removed."""
     settings, platform = node.cluster.packages, node.platform
-    pgdg = f"{settings.pgdg_apt_url} {platform.release}-pgdg" if settings.source == "pgdg" else ""
-    found = read(SideEffects, names=missing, is_preview=True, pgdg=pgdg)
+    if platform.is_debian:
+        pgdg = f"{settings.pgdg_apt_url} {platform.release}-pgdg" * (settings.source == "pgdg")
+        found = read(AptEffects, names=missing, is_preview=True, pgdg=pgdg)
+    else:
+        found = dnf.preview(node, missing)
     _refuse_removals(node, found)
     planned()[node.name] = found
 
 
 def check(node: Node, missing: list[str]) -> list[str]:
     """Return what an installation would upgrade now; raises ClusterError if that is a surprise."""
-    found = read(SideEffects, names=missing)
+    found = read(AptEffects, names=missing) if node.platform.is_debian else dnf.effects(missing)
     _refuse_removals(node, found)
     before = planned().get(node.name, found)
     # This run has installed postgresql-common for PGDG's key, and now gets PGDG's version of it.
@@ -42,9 +46,10 @@ def check(node: Node, missing: list[str]) -> list[str]:
 
 def _refuse_removals(node: Node, found: Transaction) -> None:
     if found.removed:
+        tool = "apt" if node.platform.is_debian else "dnf"
         raise ClusterError(
-            f"cannot install the cluster's packages on {node.name}: apt would remove"
+            f"cannot install the cluster's packages on {node.name}: {tool} would remove"
             f" {listed(found.removed)}",
-            f"If the host can do without, run `sudo apt remove {' '.join(found.removed)}` there."
+            f"If the host can do without, run `sudo {tool} remove {' '.join(found.removed)}` there."
             ' See "A package conflicts" in docs/troubleshooting.md.',
         )

@@ -26,7 +26,8 @@ REFRESH = {
 UPGRADE = {
     "debian": "install -y --only-upgrade --no-remove --no-install-recommends"
     " --allow-change-held-packages",
-    "el": "dnf -y -q --disableplugin=versionlock upgrade",
+    # By default, the first installation would delete the downloads for all later ones.
+    "el": "dnf -y -q --disableplugin=versionlock --setopt=keepcache=1 upgrade",
 }
 
 
@@ -66,7 +67,8 @@ def download(node: Node, names: Sequence[str]) -> Commands:
         complete = '[ -z "$(dpkg --audit)" ] || exit 0;'
         yield StringCommand(f"{complete} {APT} apt {upgrade} --download-only", *quoted)
     else:
-        yield StringCommand(f"{upgrade} --downloadonly", *quoted)
+        download = f"{upgrade} --downloadonly openssh-server"  # SCRIPT may need it
+        yield StringCommand(f"dnf -q clean packages && {download}", *quoted)
 
 
 @operation("Install updates")

@@ -203,7 +203,7 @@ def _patroni_config(node: Node, secrets: Secrets, has_gate: bool) -> File:
         secrets=secrets,
         identity=ServiceIdentity("postgres", node.name),
         ca_file=CA_FILE,
-        dynamic_configuration=bootstrap_configuration(cluster),
+        dynamic_configuration=bootstrap_configuration(cluster, node.platform.is_debian),
         pre_promote=PRE_PROMOTE if has_gate else site.pre_promote(cluster),
         tags=member_config.tags(node),
         own_parameters=member_config.parameters(node),

@@ -20,7 +20,7 @@ from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.run_state import per_run
 from operations.util.screen import confirm, warn
-from pgha.cluster import Node
+from pgha.cluster import Cluster, Node
 from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, plan
 from pgha.inventory import zones
 from pgha.secrets import replaced_passwords
@@ -38,6 +38,17 @@ def prepare(node: Node) -> None:
         packages.plan(node)
 
 
+def host_changes(cluster: Cluster) -> dict[str, list[str]]:
+    """Return what `prepare` has found on all hosts, grouped like the plan."""
+    groups = {}
+    planned = sorted(side_effects.planned().items())
+    if upgrades := [f"{name}: {', '.join(t.upgraded)}" for name, t in planned if t.upgraded]:
+        groups["upgrades packages that new ones depend on"] = upgrades
+    if _new_watchdogs():
+        groups[new_watchdog(cluster)] = [listed(sorted(_new_watchdogs()))]
+    return groups
+
+
 def announce(node: Node) -> None:
     """Print the plan when preflight has passed on all hosts of this run."""
     hosts = {member.name for member in node.cluster.hosts}.intersection(run.active_hosts())
@@ -47,13 +58,7 @@ def announce(node: Node) -> None:
     records = {m.name: applied[m.name] for m in node.cluster.hosts if m.name in applied}
     secrets = [load_secrets(), *secrets_to_deploy()]
     running = replace(_read_running(node), pool_limit=_read_pool_limit(node))
-    groups = plan(node.cluster, records, running, later, secrets)
-    for name, found in sorted(side_effects.planned().items()):
-        if found.upgraded:
-            upgrades = groups.setdefault("upgrades packages that new ones depend on", [])
-            upgrades.append(f"{name}: {', '.join(found.upgraded)}")
-    if _new_watchdogs():
-        groups[new_watchdog(node.cluster)] = [listed(sorted(_new_watchdogs()))]
+    groups = plan(node.cluster, records, running, later, secrets) | host_changes(node.cluster)
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
     lines = [f"This deploy of cluster {node.cluster.general.name}"]

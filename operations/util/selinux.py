@@ -19,8 +19,9 @@ DATABASE, SSH = "postgresql_db_t", "ssh_home_t"
 # By default, HAProxy and keepalived's check script may only connect to web ports.
 HAPROXY_BOOLEANS = ["haproxy_connect_any", "keepalived_connect_any"]
 # A minimal installation does not include semanage.
+SEMANAGE_PACKAGE = "policycoreutils-python-utils"
 SEMANAGE = (
-    "command -v semanage >/dev/null || dnf -y -q install policycoreutils-python-utils"
+    f"command -v semanage >/dev/null || dnf -y -q install {SEMANAGE_PACKAGE}"
     " || { echo 'HINT: Install the package that contains semanage.' >&2; exit 1; }"
 )
 

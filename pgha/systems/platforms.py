@@ -56,6 +56,7 @@ RELEASES = {
     "noble": Release("Ubuntu 24.04", Support.EXPECTED, has_pgbouncer_exporter=False),
     "8": Release("Enterprise Linux 8", Support.EXPECTED, note=EL),
     "9": Release("Enterprise Linux 9", Support.EXPECTED, note=EL),
+    "10": Release("Enterprise Linux 10", Support.EXPECTED, note=EL),
     "jammy": Release("Ubuntu 22.04", Support.REFUSED, note=TOO_OLD),
     "bullseye": Release("Debian 11", Support.REFUSED, note=TOO_OLD),
 }
@@ -179,7 +180,7 @@ def of(os_release: dict[str, str], postgresql_version: int) -> Platform:
     version, code_name = os_release.get("VERSION_ID", ""), os_release.get("VERSION_CODENAME", "")
     if families & {"debian", "ubuntu"} and code_name:
         return Platform("debian", code_name, postgresql_version)
-    if families & {"rhel", "centos", "fedora"} and version.split(".")[0] in ("8", "9"):
+    if families & {"rhel", "centos", "fedora"} and version.split(".")[0] in RELEASES:
         return Platform("el", version.split(".")[0], postgresql_version)
     name = os_release.get("PRETTY_NAME") or os_release.get("ID") or "an unknown operating system"
     raise UnsupportedPlatform(name)

@@ -60,7 +60,7 @@ from typing import Any
 
 from facts.files import ComponentState, PathState, UnitState
 from facts.footprint import Account, Origins
-from facts.packages import SideEffects
+from facts.packages import AptEffects
 from facts.parameters import Start
 from facts.restorable import Restorable
 from facts.services import UnitRun
@@ -396,7 +396,8 @@ EXPAND: dict[str, Callable[[Any, Query], Any]] = {
     "AvailablePackages": available_packages,
     "MajorProgress": major_progress,
     "UpgradeReport": upgrade_report,
-    "SideEffects": lambda short, _: SideEffects.default()._replace(**short),
+    "AptEffects": lambda short, _: AptEffects.default()._replace(**short),
+    "DnfEffects": lambda short, _: AptEffects.default()._replace(**short),
     "BothSites": both_sites,
     "HostOrigins": host_origins,
 }

@@ -48,6 +48,7 @@ from facts import DOWN
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from operations import firewall
+from operations.packages.dnf import IMPORT_KEY
 from operations.procedures import switchover
 from operations.run import print_reports
 from operations.ssh_trust import logins
@@ -112,6 +113,7 @@ def line_of(command: StringCommand) -> str:
     """
     line = get_command_string(command)
     assert isinstance(line, str), "`ps` would show the secret in this command line"
+    line = line.replace(IMPORT_KEY, "")
     line = re.sub(" +", " ", line.replace(AS_OWNER, "").replace("as_owner ", "")).strip()
     if match := WRITE.match(line):
         check = match["check"] and f" if {match['check'].replace(match['staged'], '{}')}"
@@ -144,7 +146,8 @@ class FakeHost:
         usual: dict[str, Any] = {
             "InstalledPackages": {},
             "AvailablePackages": {},
-            "SideEffects": {},
+            "AptEffects": {},
+            "DnfEffects": {},
             "OtherFirewall": "",
         }
         # Read only while an operation waits.

@@ -59,7 +59,7 @@ def version(system: System) -> str:
 
 def _base_image(system: System) -> str:
     """Return the image that the image of test hosts is built from."""
-    if system.base in ("el8", "el9"):
+    if system.base in ("el8", "el9", "el10"):
         return _ensure_emulated_el(system.base.removeprefix("el"))
     if system.base == "forky-pg19":
         return _ensure_experimental()

@@ -83,7 +83,7 @@ def choose(base: str) -> System:
             return System(base, "distribution", 18)
         case "forky-pg19":
             return System(base, "distribution", 19)
-        case "el8" | "el9":
+        case "el8" | "el9" | "el10":
             return System(base, "pgdg", 18, EL_MIRROR)
         case _:
             return System(base, "pgdg", 18)

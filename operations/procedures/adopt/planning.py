@@ -5,7 +5,7 @@ from facts.old_host import HostBeforeAdoption
 from facts.patroni import PatroniStatus
 from operations import packages, preflight, run
 from operations.postgresql import unlogged
-from operations.preflight import changes, data, environment, other_software
+from operations.preflight import announcement, changes, data, environment, other_software
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.adopt import trial
 from operations.procedures.adopt.steps import Adoption, replaced_files
@@ -58,6 +58,7 @@ def check() -> tuple[Node, Secrets, Adoption]:
         adoption = Adoption(_role(node, old, primary), old, has_begun=False)
         environment.refuse(node, readable(setup, "the setup"))
         _refuse_other_software(node, old, readable(others, "the other software"))
+        announcement.prepare(node)
         if run.is_preview():
             trial.preview(node)
     _checked().add(node.name)
@@ -132,6 +133,8 @@ def _announce(node: Node, hosts: dict[str, OldHost], primary: str, has_begun: bo
     ]
     for heading, items in difference(cluster, hosts, primary, server).items():
         lines += bullets(heading, items)
+    for change, items in announcement.host_changes(cluster).items():
+        lines += bullets(f"It {change}", items)
     lines += unlogged.warnings(node, primary)
     if run.is_preview():
         run.report(

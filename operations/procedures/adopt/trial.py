@@ -6,7 +6,7 @@ A failure here needs no undo, and the next run begins again with all checks.
 from pyinfra import host, state
 
 from operations import Commands, operation, packages, run, ssh_trust, system
-from operations.packages import apt, dnf, footprint
+from operations.packages import apt, dnf, footprint, side_effects
 from operations.patroni import parameters
 from pgha.cluster import Node
 from pgha.postgres import patroni_config
@@ -18,7 +18,6 @@ SERVICES = ("patroni", "etcd", "haproxy", "keepalived", "pgbouncer")
 def preview(node: Node) -> None:
     """Try what needs no installation (ClusterError)."""
     missing = packages.missing_here(node)
-    packages.plan(node)
     if node.is_postgres:
         packages.refuse_other_pgbackrest(node)
         version = str(node.platform.postgresql_version)
@@ -52,6 +51,7 @@ def download(node: Node, missing: list[str]) -> Commands:
     if names == missing:  # otherwise, the installation of the others has done it
         yield from tool.add_repositories(node)
     packages.refuse_unavailable(node, names)
+    side_effects.check(node, names)
     yield tool.download(names, packages.OR_HINT)
 
 

@@ -3,4 +3,4 @@ arguments:
   names:
   - patroni
 commands:
-- dnf -y -q --disableplugin=versionlock upgrade --downloadonly patroni
+- dnf -q clean packages && dnf -y -q --disableplugin=versionlock --setopt=keepcache=1 upgrade --downloadonly openssh-server patroni

@@ -31,6 +31,7 @@ Summary:  PostgreSQL's contributed modules
 AutoReqProv: no
 Provides: postgresql-contrib >= %{version}-%{release}
 Requires: %{name}-server%{?_isa} = %{version}-%{release}
+Requires: openssl-libs >= 3.4
 %description contrib
 Some programs. The modules are part of the server package, as on Debian.
 
@@ -38,6 +39,8 @@ Some programs. The modules are part of the server package, as on Debian.
 mkdir -p %{buildroot}%{base} %{buildroot}%{_unitdir} %{buildroot}%{_tmpfilesdir}
 cp -a /usr/lib/postgresql/18/bin /usr/lib/postgresql/18/lib %{buildroot}%{base}/
 cp -a /usr/share/postgresql/18 %{buildroot}%{base}/share
+# PGDG changes this default.
+echo 'logging_collector = on' >>%{buildroot}%{base}/share/postgresql.conf.sample
 # Debian's paths of libraries and data files are compiled into the server. There is no bin directory
 # next to them, so a deploy cannot mistake this host for Debian.
 mkdir -p %{buildroot}/usr/lib/postgresql/18 %{buildroot}/usr/share/postgresql
