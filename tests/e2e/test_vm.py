@@ -1,6 +1,7 @@
 """A member on a virtual machine like Debian's cloud image: what needs a kernel of its own."""
 
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 
@@ -32,9 +33,10 @@ def boot_id() -> str:
 def require_return(old_boot: str) -> None:
     """Require that the machine boots again, with all that it had."""
     bed.wait_until("a new boot", lambda: boot_id() not in ("", old_boot), BOOT_SECONDS)
-    assert bed.on(VM, "systemctl is-system-running --wait", timeout=BOOT_SECONDS) == "running"
+    failed = "systemctl -q is-system-running --wait; systemctl --failed --plain --no-legend"
+    assert bed.on(VM, failed, timeout=BOOT_SECONDS) == ""
     assert '"errors": []' in bed.on(VM, "cat /run/cloud-init/result.json")
-    assert "ordering cycle" not in bed.on(VM, "journalctl -b _PID=1")
+    assert "ordering cycle" not in bed.on(VM, "journalctl -b -p warning _PID=1")
     assert bed.on(VM, "stat -c %U /dev/watchdog; sysctl -n vm.swappiness") == "postgres\n1"
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
     assert open_to_outsider(VM) == set()
@@ -43,6 +45,7 @@ def require_return(old_boot: str) -> None:
 def make_primary() -> None:
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
     if bed.primary() != VM:
+        bed.wait_until("a standby", lambda: bed.members()[VM]["role"] != "replica")
         bed.on("node1", f"patronictl switchover --force --candidate {VM}")
         bed.wait_until("the switchover", lambda: bed.primary() == VM, deadlines.FAILOVER)
 
@@ -54,6 +57,8 @@ def survive(folder: Path, inject: steps.Step, recover: steps.Step, duration: flo
         folder.name, "", lambda *_: [VM], inject, recover, duration, changes_primary=not duration
     )
     plan = control.load_plan(bed.NAME)
+    patient = {"connect_timeout": "30", "tcp_user_timeout": "10000", "keepalives_count": "10"}
+    plan = replace(plan, login=plan.login | patient, read=None, nodes={}, pause=0.5)
     result, _ = trial.run(bed.TARGET, fault, Random(), plan, folder, lambda _: nullcontext())
     print(result)
     assert result.acknowledged
@@ -81,8 +86,8 @@ def test_a_running_primary_gets_its_watchdog_as_the_plan_says() -> None:
     make_primary()
     assert "warning: node2 has no watchdog" in described()["watchdog"]
     patroni = bed.on(VM, f"echo {steps.PATRONI}")
-    run = bed.deploy(*control.probe_access(bed.NAME), timeout=deadlines.EMULATED_DEPLOY)
-    assert "resets the primary's host if Patroni hangs for 18 s\n    node2" in run.stderr
+    run = states.deploy_with_machine("--limit", VM, "--data=phases=system,patroni")
+    assert "resets the primary's host if Patroni hangs for 43 s\n    node2" in run.stderr
     assert "ok: armed on node2" in described()["watchdog"]
     assert bed.on(VM, f"echo {steps.PATRONI}") == patroni
 

@@ -85,8 +85,10 @@ def _deploy_with_firewalls() -> None:
     bed.deploy()
 
 
-def _deploy_with_machine() -> None:
-    bed.deploy(*control.probe_access(bed.NAME), timeout=deadlines.EMULATED_DEPLOY)
+def deploy_with_machine(*options: str) -> bed.Run:
+    """Deploy with the timing for an emulated processor, which is about 50 times slower."""
+    options += ("--data=cluster_timing=relaxed", "--data=haproxy_check_ms=10000")
+    return bed.deploy(*options, timeout=deadlines.EMULATED_DEPLOY)
 
 
 def _upgrade_to_pgdg() -> None:
@@ -107,7 +109,7 @@ PG17_OF_PGDG = State("pg17-of-pgdg", _upgrade_to_pgdg, PG17)
 # Each host had another firewall before, or none.
 FIREWALLS = State("firewalls", _deploy_with_firewalls, None, {"PGHA_SHARED": "1"})
 # node2 is a virtual machine.
-WITH_VM = State("vm", _deploy_with_machine, None, {**ONE_NODE, "PGHA_VM": "1"})
+WITH_VM = State("vm", deploy_with_machine, None, {**ONE_NODE, "PGHA_VM": "1"})
 TWO_SITES = State("two-sites", sites.deploy_both, None, {"PGHA_NODES": "6"}, sites.roles)
 
 

@@ -34,11 +34,13 @@ RUN set -eu; \
     apt-get clean
 COPY --from=packages / /guest
 COPY guest /guest
+# AppArmor has a hundred profiles for desktop programs, which confine nothing and slow down each boot.
 RUN set -eu; \
     mkdir /vm; \
     cp /guest/boot/vmlinuz-* /vm/kernel; \
     cp /guest/boot/initrd.img-* /vm/initrd; \
     rm -f /guest/.dockerenv; \
+    grep -l 'flags=(unconfined)' -d skip /guest/etc/apparmor.d/* | xargs rm; \
     : >/guest/etc/resolv.conf; \
     mkfs.ext4 -q -d /guest /vm/raw 8G; \
     qemu-img convert -O qcow2 /vm/raw /vm/base.qcow2; \
