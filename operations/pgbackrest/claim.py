@@ -10,6 +10,7 @@ from facts.pgbackrest import PgbackrestInfo
 from operations import Commands, operation, run
 from operations.pgbackrest import place
 from operations.pgbackrest.repositories import UNITS
+from operations.pgbackrest.restore_test import RESTORE_TEST
 from operations.util import files
 from operations.util.files import File
 from operations.util.reading import read, read_if_up
@@ -38,10 +39,13 @@ def desired_files(cluster: Cluster, config: str) -> list[File]:
         "pgbackrest/pgha-claim.j2", cluster=cluster, config=config, id_file=ID_FILE,
         socket_dir=SOCKET_DIR, unreachable=UNREACHABLE, seconds=EXPIRY_SECONDS,
     )  # fmt: skip
+    unit = files.render(
+        "pgbackrest/claim.service.j2", cluster=cluster, script=CLAIM, restore_test=RESTORE_TEST
+    )
     return [
         File(ID_FILE, f"{_cluster_id(cluster)}\n"),
         File(CLAIM, text, mode="755"),
-        File(UNIT_FILE, files.render("pgbackrest/claim.service.j2", cluster=cluster, script=CLAIM)),
+        File(UNIT_FILE, unit),
     ]
 
 

@@ -5,7 +5,7 @@ from facts.old_host import HostBeforeAdoption
 from facts.patroni import PatroniStatus
 from operations import packages, preflight, run
 from operations.postgresql import unlogged
-from operations.preflight import announcement, changes, data, environment, other_software
+from operations.preflight import announcement, bucket, changes, data, environment, other_software
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.adopt import trial
 from operations.procedures.adopt.steps import Adoption, replaced_files
@@ -59,6 +59,8 @@ def check() -> tuple[Node, Secrets, Adoption]:
         environment.refuse(node, readable(setup, "the setup"))
         _refuse_other_software(node, old, readable(others, "the other software"))
         announcement.prepare(node)
+        if node.takes_backups:
+            bucket.refuse(node, secrets_to_deploy()[0], applied)
         if run.is_preview():
             trial.preview(node)
     _checked().add(node.name)

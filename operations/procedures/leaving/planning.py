@@ -26,19 +26,19 @@ class Departure:
     + host: with the groups that it leaves
     + is_whole: it stays in no group
     + is_reachable: it takes part in this run; otherwise, it is taken for lost
-    + takes_backups: it does so afterwards, as the repository host or as a member
+    + keeps_pgbackrest: it needs that afterwards, as the repository host or as a member
     """
 
     host: Host
     is_whole: bool
     is_reachable: bool
-    takes_backups: bool = False
+    keeps_pgbackrest: bool = False
 
     @property
     def parts(self) -> list[str]:
         """Return what is removed from this host: see traces.PARTS."""
         groups = {*self.host.groups} - {"pgbackrest"}
-        if (self.host.is_postgres or self.host.is_repository) and not self.takes_backups:
+        if (self.host.is_postgres or self.host.is_repository) and not self.keeps_pgbackrest:
             groups.add("pgbackrest")
         return [part for part in PARTS if self.is_whole or part in groups]
 
@@ -129,7 +129,7 @@ def _departures(node: Node) -> tuple[Departure, ...]:
             replace(host, groups=groups[name]),
             name not in staying,
             name in active,
-            staying.get(name) in cluster.backup_hosts,
+            staying.get(name) in (*cluster.backup_hosts, *cluster.postgres_members),
         )
         for name, host in hosts.items()
     )

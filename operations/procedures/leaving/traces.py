@@ -62,7 +62,8 @@ def of(node: Node) -> dict[str, Traces]:
         ),
         "pgbackrest": Traces(
             (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*",
-             turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE),
+             turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE,
+             hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf"),
             (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, clones.HOME,
              *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
              "/var/lib/systemd/timers/stamp-pgbackrest-backup*@*.timer",
@@ -83,7 +84,7 @@ def of(node: Node) -> dict[str, Traces]:
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)
         ),
         HOST: Traces(
-            (f"{UNITS}/pgha-*", hosts.CONFIG, "/usr/local/bin/pgha-*",
+            (f"{UNITS}/pgha-*", "/usr/local/bin/pgha-*",
              "/usr/local/sbin/pgha-*", "/etc/ssh/ssh_config.d/*-pgha*", system.SYSCTL,
              system.JOURNALD, system.LOGIND, system.WATCHDOG, *system.UPDATE_TOOLS,
              apt.NO_MAIN_CLUSTER.path, apt.PGDG_SOURCES),

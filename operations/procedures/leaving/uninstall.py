@@ -64,7 +64,7 @@ def deploy(node: Node, parts: Sequence[str] = PARTS) -> None:
     """Remove some parts of this host with their data; with HOST, also everything else."""
     services.stop(node, parts, "the remaining services")
     services.delete_data(node, parts)
-    if "postgres" in parts:
+    if "postgres" in parts or "pgbackrest" in parts:
         ssh_trust.revoke(node)
     if HOST in parts:
         software.remove_firewall()  # while its script is there
