@@ -28,5 +28,6 @@ def _least_needed(cluster: Cluster) -> str:
     for source in candidates:  # a new host cannot query the others yet
         members = read_if_up(PatroniStatus, source, urls=cluster.rest_urls) or []
         if healthy := [each for each in members if each.is_healthy and each.name in candidates]:
-            return min(healthy, key=lambda member: member.is_leader).name
+            # A dedicated replica may be hours behind, and a backup would wait for it.
+            return min(healthy, key=lambda m: (cluster.host(m.name).is_dedicated, m.is_leader)).name
     return (candidates or names)[0]

@@ -21,6 +21,7 @@ def desired_files(node: Node, secrets: Secrets) -> list[File]:
     script = files.render(
         "pgbackrest/pgha-turn.j2",
         cluster=node.cluster,
+        is_dedicated=node.host.is_dedicated,
         user=secrets.etcd_patroni_user,
         password=shlex.quote(secrets.etcd_patroni),
         ca_file=CA_FILE,

@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from facts.bucket import Claim
-from operations.pgbackrest import claim, hosts, repositories
+from operations.pgbackrest import hosts, repositories
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.secrets import store
@@ -56,19 +55,6 @@ def test_a_role_needs_no_keys(bucket: dict[str, str]) -> None:
         "pg2-host=10.0.0.11",
         "pg3-host=10.0.0.13",
     ]
-
-
-@pytest.mark.parametrize(
-    ("ages", "is_taken"), [([200], True), ([9, 99, 151], True), ([50, 2], False)]
-)
-def test_only_an_expired_claim_is_taken(ages: list[int], is_taken: bool) -> None:
-    claims = {"in turn": [Claim("10.9.0.1", age) for age in ages]}
-    outcome = harness.run(claim.take_over, {
-        "cluster": WITH_BUCKET, "active": ["node1"], "arguments": {"data": "/data/restored"},
-        "facts": {"OtherClaim": claims, "PatroniStatus": None},
-    })  # fmt: skip
-    assert bool(outcome.commands) == is_taken
-    assert ("still running" in str(outcome.refusal)) != is_taken
 
 
 @pytest.mark.parametrize(

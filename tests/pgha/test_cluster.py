@@ -211,7 +211,7 @@ def test_timing_profiles_contain_the_same_settings() -> None:
             if value is None
             and name not in {"haproxy_virtual_ip", "pgbackrest_process_max", "clone_source"}
             and name not in {"cluster_primary_zone", "haproxy_health_port", "postgresql_wal_dir"}
-            and not name.endswith("_file")
+            and not name.endswith(("_file", "_bucket"))
         }
     )
 

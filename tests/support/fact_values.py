@@ -58,6 +58,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
+from facts.bucket import Claim
 from facts.files import ComponentState, PathState, UnitState
 from facts.footprint import Account, Origins
 from facts.packages import AptEffects
@@ -375,6 +376,7 @@ def both_sites(state: str, _: Query) -> Sites:
 
 
 EXPAND: dict[str, Callable[[Any, Query], Any]] = {
+    "OtherClaim": lambda value, _: Claim(*value),
     "FilesAndUnits": files_and_units,
     "EtcdHealth": etcd_health,
     "EtcdVotes": etcd_health,
