@@ -104,7 +104,7 @@ def assert_delayed_replica_follows(folder: Folder) -> None:
 def test_the_first_deploy_warns_of_a_zone_and_sizes_the_small_replica(folder: Folder) -> None:
     for node in bed.NODES:
         bed.on(node, MOUNT)
-    bed.docker("update", "--memory", "1g", "--memory-swap", "1g", bed.container("node4"))
+    bed.docker("update", "--cpuset-cpus", "0", bed.container("node4"))
     folder.create()
     folder.configure(
         postgresql_wal_dir=WAL, cluster_primary_zone="b", haproxy_health_port=HEALTH,
@@ -113,8 +113,8 @@ def test_the_first_deploy_warns_of_a_zone_and_sizes_the_small_replica(folder: Fo
     folder.describe(bed.NODES, "_nodes[:3]", haproxy=PROXY, pgbackrest=PROXY)
     folder.inventory.write_text(folder.inventory.read_text() + PURPOSES)
     assert "the loss of zone b can cost acknowledged commits" in folder.run("pgha deploy -y")
-    cache = "SHOW effective_cache_size"
-    assert bed.sql("node4", cache) == "768MB" != bed.sql("node1", cache)
+    workers = "SHOW max_parallel_workers"
+    assert bed.sql("node4", workers) == "1" != bed.sql("node1", workers)
     assert "never promoted" in folder.refused("pgha switchover node4 -y")
 
 
