@@ -70,6 +70,8 @@ def build_cluster(
     postgresql = cluster.postgresql
     sizing.check(postgresql.parameters)
     database_rules.check(postgresql.roles, postgresql.databases, durability)
+    for items in (postgresql.roles, postgresql.databases):
+        database_rules.check_version(items.values(), postgresql.version)
     access.check(postgresql.access_rules, postgresql.ldap, postgresql.roles, postgresql.databases)
     slots.check(cluster)
     return cluster

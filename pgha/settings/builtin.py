@@ -22,6 +22,12 @@ PREDEFINED_ROLES = _names("""
     pg_use_reserved_connections pg_create_subscription pg_signal_autovacuum_worker
 """)
 
+# The version that added a predefined role or a parameter, of those that settings often name.
+SINCE = {
+    "pg_use_reserved_connections": 16, "pg_create_subscription": 16, "pg_maintain": 17,
+    "transaction_timeout": 17, "event_triggers": 17, "pg_signal_autovacuum_worker": 18,
+}  # fmt: skip
+
 # Of PostgreSQL's own packages.
 EXTENSIONS = _names("""
     amcheck autoinc bloom btree_gin btree_gist citext cube dblink dict_int dict_xsyn earthdistance

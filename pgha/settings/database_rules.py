@@ -41,6 +41,16 @@ def check(roles: Mapping[str, Role], databases: Mapping[str, Database], durabili
     _require_first(roles, databases)
 
 
+def check_version(items: Iterable[Role | Database], version: int) -> None:
+    """Raise ClusterError for a predefined role or a parameter that this version lacks."""
+    for name in (name for item in items for name in (*_roles_of(item), *item.parameters)):
+        if (since := builtin.SINCE.get(name.lower(), version)) > version:
+            raise ClusterError(
+                f"{name} needs PostgreSQL {since} or newer, but postgresql_version is {version}",
+                "Remove it from the roles and databases until the cluster is upgraded.",
+            )
+
+
 def _check_item(
     setting: str, item: Role | Database, roles: Mapping[str, Role], durability: str
 ) -> None:

@@ -77,7 +77,7 @@ def dynamic_configuration(cluster: Cluster) -> dict[str, Any]:
     """Return what Patroni's dynamic configuration says about the other site, in either role."""
     if not (other := cluster.other):
         return {}
-    addresses = [member.address for member in other.promotable_members]
+    addresses = [member.address for member in other.postgres_members]
     source = {  # becomes standby_cluster while this site follows
         "host": ",".join(addresses),
         "port": other.postgresql.port,

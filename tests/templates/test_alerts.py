@@ -245,3 +245,24 @@ def test_prometheus_reads_the_metrics_of_every_service() -> None:
         "pgbouncer": ["haproxy"],
         "haproxy": ["haproxy"],
     }
+
+
+@pytest.mark.parametrize(("replayed", "fires"), [("0x60 0+1e8x120", False), ("0x180", True)])
+def test_a_delayed_replica_raises_an_alert_only_beyond_its_delay(
+    tmp_path: Path, replayed: str, fires: bool
+) -> None:
+    cluster = cluster_with(data={"node3": {"replica_delay": "1h"}})
+    (tmp_path / "rules.yml").write_text(server.alerts(cluster))
+    own = {"postgres_streaming": "0x180", "primary": "0x180", "postgres_running": "1x180"}
+    own["xlog_replayed_location"] = replayed
+    series = {f'patroni_{name}{{host="node3"}}': own[name] for name in own}
+    series['patroni_xlog_location{host="node1"}'] = "0+1e8x180"
+    query = 'group(count_over_time(ALERTS{alertname="ReplicaNotStreaming"}[3h]))'
+    samples = [{"labels": "{}", "value": 1}] * fires
+    test = {
+        "input_series": [{"series": name, "values": series[name]} for name in series],
+        "promql_expr_test": [{"expr": query, "eval_time": "3h", "exp_samples": samples}],
+    }
+    document = {"rule_files": ["rules.yml"], "tests": [{"interval": "1m", **test}]}
+    (tmp_path / "test.yml").write_text(yaml.safe_dump(document))
+    assert subprocess.run([PROMTOOL, "test", "rules", tmp_path / "test.yml"]).returncode == 0

@@ -1,5 +1,6 @@
 """A server with PostgreSQL 15 and its WAL elsewhere is adopted under load, and upgraded."""
 
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -40,6 +41,18 @@ def test_the_adoption_keeps_all_writes(folder: Folder) -> None:
         direct.wait_for_write()
     assert_nothing_is_lost("node1", direct)
     assert bed.on("node1", f"readlink {PG_WAL}") == "/wal/pg_wal"
+
+
+def test_accidents_are_found_with_each_compression_and_put_back(folder: Folder) -> None:
+    methods = ("pglz", "lz4", "zstd")
+    create = "CREATE TABLE with_{0} AS SELECT 42 AS answer; CHECKPOINT;"
+    drop = "SET wal_compression = {0}; DROP TABLE with_{0};"
+    bed.sql("node1", "\\c shop\n" + "".join((create + drop).format(each) for each in methods))
+    lines = re.findall(r"with_(\w+).* (\d+-\d+-[0-9A-F]{7,})", folder.run("pgha accidents"))
+    assert {method for method, _ in lines} == {*methods}
+    before = f"--database shop --before {dict(lines)['lz4']}"
+    folder.run(f"pgha restore-table public.with_lz4 {before} --put-back -y")
+    assert bed.sql("node1", "\\c shop\nTABLE with_lz4") == "42"
 
 
 def test_a_logical_slot_is_reported_and_stops_the_upgrade(folder: Folder) -> None:

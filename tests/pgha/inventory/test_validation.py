@@ -260,3 +260,18 @@ def test_the_default_address_is_that_of_pyinfra() -> None:
 def test_a_setting_is_read_from_the_hosts_of_its_component() -> None:
     cluster = cluster_with(data={"haproxy": {"patroni_ttl": 99}})
     assert cluster.patroni.ttl == 20
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"postgresql_databases": {"app": {"slots": {"cdc": {}}}}},
+        {"postgresql_databases": {"app": {"parameters": {"transaction_timeout": "1min"}}}},
+        {"postgresql_roles": {"app": {"member_of": ["pg_maintain"]}}},
+    ],
+)
+def test_what_needs_postgresql_17_is_refused_with_that_reason(settings: dict[str, object]) -> None:
+    settings = {"postgresql_parameters": {"wal_level": "logical"}, **settings}
+    cluster_with(postgresql_version=17, **settings)
+    with pytest.raises(ClusterError, match="needs PostgreSQL 17 or newer"):
+        cluster_with(postgresql_version=16, **settings)
