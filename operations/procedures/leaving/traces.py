@@ -24,6 +24,7 @@ from pgha.tls import DIRECTORY
 HOST = "host"
 # The parts of a host in the order in which they stop: first what would report or route to the rest.
 PARTS = ("monitoring", "haproxy", "pgbackrest", "postgres", "etcd", HOST)
+STAMP = "/var/lib/systemd/timers/stamp-"  # of a timer's last run
 # What the test of a major upgrade leaves beside the restored copy.
 UPGRADE_TEST = ("upgrade-test*", "pg_upgrade.out", "delete_old_cluster.sh", "update_extensions.sql")
 
@@ -66,8 +67,7 @@ def of(node: Node) -> dict[str, Traces]:
              hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf"),
             (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, clones.HOME,
              *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
-             "/var/lib/systemd/timers/stamp-pgbackrest-backup*@*.timer",
-             "/var/lib/systemd/timers/stamp-pgha-check@*.timer"),
+             f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer"),
         ),
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
@@ -78,7 +78,7 @@ def of(node: Node) -> dict[str, Traces]:
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE,
              early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site",
-             model.LIBRARY, model.STATE, f"/var/lib/systemd/timers/stamp-{findings.TIMER}"),
+             model.LIBRARY, model.STATE, f"{STAMP}{findings.TIMER}"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)
