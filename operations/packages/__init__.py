@@ -17,6 +17,7 @@ from pgha.cluster import Node
 from pgha.deploy.record import Record
 from pgha.errors import ClusterError
 from pgha.hosts import GROUPS
+from pgha.settings.stores import Bucket
 from pgha.systems.extensions import to_install
 from pgha.systems.versions import Feature, Program, numbers, refuse_old
 
@@ -103,7 +104,8 @@ def missing_here(node: Node) -> list[str]:
 def request(node: Node) -> Request:
     """Return the fact to read for `versions`, which is the same for all hosts of the cluster."""
     names = node.platform.packages(frozenset(GROUPS), True, node.cluster.extensions, metrics.PORTS)
-    names = (*names, *node.cluster.postgresql.packages)
+    has_bucket = any(isinstance(each, Bucket) for each in node.cluster.pgbackrest.all_repositories)
+    names = (*names, *node.cluster.postgresql.packages, *["rclone"] * has_bucket)
     return InstalledPackages, {"family": node.platform.family, "names": list(names)}
 
 

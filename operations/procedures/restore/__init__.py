@@ -9,7 +9,7 @@ from operations.monitoring import exporters
 from operations.patroni import dynamic_config
 from operations.pgbackrest import claim, place
 from operations.postgresql import databases
-from operations.procedures.restore import finish, members, recover, undo
+from operations.procedures.restore import finish, members, recover, stanza, undo
 from operations.procedures.restore.plan import RestorePlan
 from pgha.cluster import Node
 from pgha.secrets import Secrets
@@ -22,6 +22,7 @@ def deploy(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     what is already done.
     """
     _recover(node, plan)
+    _prepare_bucket(node, secrets, plan)
     _replace_database(node, secrets, plan)
     _recreate_replicas(node, secrets, plan)
     _finish(node, secrets, plan)
@@ -52,7 +53,15 @@ def _recover(node: Node, plan: RestorePlan) -> None:
     run.barrier("recover to the target")
     if run.is_member(node) and not plan.is_undo:
         recover.recover_to_target(node=node, plan=plan)
-    if node.name == plan.host and claim.script(node.cluster) and not plan.origin:
+
+
+def _prepare_bucket(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+    """Make sure that the restored database can archive, before any member stops."""
+    if plan.origin or not place.is_here(node, plan.host):
+        return
+    if plan.as_of:
+        stanza.repair(node, secrets, plan)
+    if claim.script(node.cluster):
         claim.take_over(node=node, data=plan.source)
 
 

@@ -8,7 +8,7 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.as_owner import AS_OWNER
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
-from facts.restorable import RestorableBackups, StanzaIsDamaged
+from facts.restorable import RestorableBackups
 from facts.restore import RecoveryLog
 from operations import Commands, operation, run
 from operations.patroni import dynamic_config, wal_directory
@@ -64,24 +64,11 @@ def upgrade_stanza(node: Node, plan: RestorePlan) -> Commands:
         return
     if state.is_executing:
         claim.refuse_other(node.cluster)
-    if plan.as_of and not plan.origin and state.is_executing:
-        yield from _remove_damaged_stanza(node.cluster, plan.repository)
     info = read(PgbackrestInfo, fresh=True, stanza=node.cluster.stanza)
     # Repository 1 is new if it was lost with the database.
     command = "stanza-create" if info and not info["stanza"] else "stanza-upgrade"
     # The primary's archive-push fails until this is done, and holds the stanza's lock meanwhile.
     yield retry(pgbackrest.pgbackrest_command(node.cluster, command), tries=60)
-
-
-def _remove_damaged_stanza(cluster: Cluster, number: int) -> Commands:
-    """Remove what an intruder has left of a stanza, since pgBackRest can neither use nor create it.
-
-    Nothing is lost: the restore has read these files intact, so the bucket keeps their versions.
-    """
-    if read(StanzaIsDamaged, fresh=True, stanza=cluster.stanza, repository=number):
-        for kind in ("archive", "backup"):
-            arguments = f"--repo={number} --recurse repo-rm {kind}/{cluster.stanza}"
-            yield pgbackrest.pgbackrest_command(cluster, arguments)
 
 
 @operation("Take a full backup")

@@ -203,7 +203,7 @@ def _check_main_repository(cluster: Cluster, source: BackupSource, is_other: boo
     if (other := claim.of_other(cluster)) and other.hosts:
         notes.append(f"this cluster takes over the backups from {other.hosts}")
     if source.as_of and not source.config:
-        notes.append("a damaged stanza there is replaced; the bucket keeps its old versions")
+        notes.append("a damaged stanza is repaired; deleted backups stay deleted")
         if source.number == 1:
             return notes
     main = own_repository(cluster, MAIN).read(RestorableBackups)

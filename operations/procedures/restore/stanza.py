@@ -1,0 +1,51 @@
+"""Repair a stanza that an intruder has deleted, so that it accepts the restored database.
+
+`stanza-create` cannot do that. It refuses a path with any file left, and some stores go on listing
+the directories of deleted files.
+"""
+
+import shlex
+
+from pyinfra import host
+from pyinfra.api import StringCommand
+
+from facts.archive import pgbackrest
+from facts.restorable import StanzaIsDamaged
+from operations import Commands, operation, packages
+from operations.packages import footprint
+from operations.pgbackrest import rclone, repositories
+from operations.procedures.restore.plan import RestorePlan
+from operations.util import files
+from operations.util.reading import read
+from pgha.cluster import Node
+from pgha.secrets import Secrets
+from pgha.settings.stores import Bucket
+
+
+def repair(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+    if read(StanzaIsDamaged, stanza=node.cluster.stanza, repository=plan.repository):
+        fact, arguments = packages.request(node)
+        missing = [] if "rclone" in read(fact, **arguments) else ["rclone"]
+        footprint.note(node=node, names=packages.needed(node), missing=missing)
+        packages.install(node=node, names=["rclone"])
+        put_back_info(node=node, secrets=secrets, plan=plan)
+
+
+@operation("Put back archive.info and backup.info")
+def put_back_info(node: Node, secrets: Secrets, plan: RestorePlan) -> Commands:
+    """Make their earlier versions the present ones. The next backup unlists deleted backups."""
+    stanza, bucket = node.cluster.stanza, repositories.by_number(node.cluster)[plan.repository]
+    name = bucket.name
+    if not isinstance(bucket, Bucket):
+        host.noop("this repository has no versions")
+        return
+    yield from files.write([rclone.config(bucket, secrets, name)])
+    # The files stay encrypted. With a pipe, a failed read would write an empty one.
+    get = f"{pgbackrest(plan.repository, as_of=plan.as_of)} {stanza} --raw repo-get"
+    put = f"{rclone.command(bucket)} rcat {shlex.quote(rclone.path(bucket))}"
+    yield StringCommand(
+        f"cd / && copy=$(mktemp) && trap 'rm -f \"$copy\" {rclone.CONFIG}' EXIT &&"
+        f" for file in archive/{stanza}/archive.info backup/{stanza}/backup.info; do"
+        f' {get} "$file" >"$copy" && {put}/"$file" <"$copy" && {put}/"$file.copy" <"$copy"'
+        " || exit 1; done"
+    )

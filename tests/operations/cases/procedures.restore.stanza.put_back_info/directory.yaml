@@ -1,0 +1,2 @@
+host: pgbackrest
+noop: this repository has no versions
