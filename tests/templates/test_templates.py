@@ -379,6 +379,8 @@ def test_patroni_bootstraps_with_checksums_and_utf8(platform: str) -> None:
     assert "data-checksums" in bootstrap["initdb"]
     assert {"encoding": "UTF8"} in bootstrap["initdb"]
     wanted = dynamic_configuration(cluster_with(pgbackrest_repositories=[OFFSITE, ELSEWHERE]))
+    if platform != "debian":  # its packages would log to the data directory
+        assert bootstrap["dcs"]["postgresql"]["parameters"].pop("logging_collector") == "off"
     assert bootstrap["dcs"] == {**wanted, "pgha_applied": wanted}
 
 
