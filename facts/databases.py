@@ -21,7 +21,10 @@ SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'wal_level', current_setting('wal_level'),
     'libraries', current_setting('shared_preload_libraries'),
-    'has_statements', EXISTS (SELECT FROM pg_extension WHERE extname = 'pg_stat_statements'),
+    'has_statements', EXISTS (
+        SELECT FROM pg_extension WHERE extname = 'pg_stat_statements' AND NOT EXISTS (
+            SELECT FROM pg_available_extensions WHERE name = extname AND extversion = '1.10'
+            AND default_version <> '1.10')),
     'available', (SELECT json_agg(name) FROM pg_available_extensions),
     'roles', (SELECT json_object_agg(rolname, json_build_object(
         'login', rolcanlogin,

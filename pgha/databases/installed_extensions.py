@@ -12,6 +12,7 @@ from pgha.systems.extensions import KNOWN, STATEMENTS, split
 CREATE_STATEMENTS = (
     "CREATE SCHEMA IF NOT EXISTS public;"
     f" CREATE EXTENSION IF NOT EXISTS {STATEMENTS} SCHEMA public;"
+    f" ALTER EXTENSION {STATEMENTS} UPDATE;"
 )
 
 
@@ -29,7 +30,10 @@ def changes(
 
 
 def own(state: ServerState) -> Iterator[Statement]:
-    """Create pg_stat_statements. That needs no library, so it works after the next restart."""
+    """Create pg_stat_statements. That needs no library, so it works after the next restart.
+
+    After an upgrade from PostgreSQL 15 or 16, this updates it: the metrics need a later version.
+    """
     if not state["has_statements"]:
         yield Statement(SHARED, CREATE_STATEMENTS, f"CREATE EXTENSION {STATEMENTS};")
 

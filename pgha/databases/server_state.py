@@ -50,7 +50,7 @@ class ServerState(TypedDict):
     """What exists in PostgreSQL.
 
     + wal_level, libraries: as PostgreSQL has started with them; shared_preload_libraries
-    + has_statements: the database postgres has the extension pg_stat_statements
+    + has_statements: the database postgres has pg_stat_statements, in a version that will do
     + available: the extensions whose packages are installed
     + grants: privileges; `partial` has those that a role has on some tables of a schema only
     + filled: database, kind and schema for schemas that contain tables or sequences

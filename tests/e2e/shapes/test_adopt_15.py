@@ -9,11 +9,13 @@ from tests.e2e.support import adopting, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.adopting import ADDRESS, NETWORK, STANDALONE, assert_nothing_is_lost, client
 from tests.e2e.support.folder import Folder
-from tests.e2e.support.moving import pgha, writing
+from tests.e2e.support.moving import APT, pgha, writing
 from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long
 
+# Otherwise, Debian 12's package brings its own, which conflict with those of Debian 13.
+LIBRARIES = f"{APT} libgnutls30t64 libreadline8t64 >/dev/null"
 PG_WAL = "/var/lib/postgresql/15/main/pg_wal"
 MOVE_WAL = f"""
 systemctl stop postgresql@15-main && mkdir -m 755 /wal && mv {PG_WAL} /wal
@@ -29,7 +31,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Folder]:
 
 
 def test_the_adoption_keeps_all_writes(folder: Folder) -> None:
-    adopting.install({"node1": f"version=15\n{STANDALONE}"})
+    adopting.install({"node1": f"{LIBRARIES}\nversion=15\n{STANDALONE}"})
     bed.sql("node1", f"ALTER SYSTEM SET wal_level = logical; {adopting.DATA}")
     bed.on("node1", MOVE_WAL)
     hosts = [f"--{option}={ADDRESS['node1']}" for option in ("from", "haproxy", "backup")]
@@ -71,5 +73,6 @@ def test_the_upgrade_keeps_all_writes(folder: Folder) -> None:
         assert "checks passed" in folder.run("pgha upgrade --major 18 --confirm shop")
         pooled.wait_for_write()
     assert bed.sql("node1", "SHOW server_version_num").startswith("18")
+    assert bed.sql("node1", "SELECT count(stats_since) > 0 FROM pg_stat_statements") == "t"
     assert_nothing_is_lost("node1", pooled)
     assert bed.on("node1", f"readlink {PG_WAL}").startswith("/wal/pgha-wal/")
