@@ -41,6 +41,8 @@ class HostRecord(Fact[Record | None]):
 
 
 def _from_files(values: dict[str, str]) -> Record:
+    if "ETCD_LISTEN_PEER_URLS" not in values:  # PGDG's package comes with such a file
+        values = {name: value for name, value in values.items() if not name.startswith("ETCD_")}
     rest_address, rest_port = _address_and_port(values.get("restapi:connect_address", ""))
     _, postgresql_port = _address_and_port(values.get("postgresql:connect_address", ""))
     etcd_address, peer_port = _address_and_port(values.get("ETCD_LISTEN_PEER_URLS", ""))

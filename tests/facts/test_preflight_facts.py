@@ -152,3 +152,8 @@ def test_the_lock_is_held_until_the_connection_ends(sshd: Path, tmp_path: Path) 
     until = time.monotonic() + 30  # the lock looks once per second whether its connection has ended
     while take("the third run").communicate()[0] != "done\n":
         assert time.monotonic() < until, "the lock outlives its connection"
+
+
+def test_the_configuration_in_the_package_of_etcd_is_no_record() -> None:
+    lines = ["etcd ETCD_NAME= default", 'etcd ETCD_DATA_DIR= "/var/lib/etcd/default.etcd"', "end"]
+    assert HostRecord().process(lines) == Record()
