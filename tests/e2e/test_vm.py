@@ -42,6 +42,12 @@ def require_return(old_boot: str) -> None:
     assert open_to_outsider(VM) == set()
 
 
+def reboot(*_: object) -> None:
+    boot = boot_id()
+    bed.on(VM, "systemctl reboot", check=False)
+    require_return(boot)
+
+
 def make_primary() -> None:
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
     if bed.primary() != VM:
@@ -78,6 +84,34 @@ def test_the_machine_keeps_cloud_init_apparmor_and_its_time_service() -> None:
     assert bed.on(VM, "ip route show default") == ""
 
 
+def test_the_watchdog_resets_a_primary_whose_patroni_hangs(tmp_path: Path) -> None:
+    boot = boot_id()
+    survive(tmp_path, send_signal("STOP", steps.PATRONI), lambda *_: require_return(boot))
+
+
+def test_a_power_failure_loses_the_page_cache_and_no_commit(tmp_path: Path) -> None:
+    boot = boot_id()
+    cut = in_order(shell("echo cached >/root/unwritten"), power("kill"))
+    survive(tmp_path, cut, in_order(power("start"), lambda *_: require_return(boot)))
+    assert bed.on(VM, "cat /root/unwritten", check=False) != "cached"
+
+
+@pytest.mark.parametrize("number", range(5))
+def test_it_returns_after_a_reboot(number: int) -> None:
+    reboot()
+
+
+def test_the_oom_killer_ends_the_session_and_not_patroni() -> None:
+    patroni = bed.on(VM, f"echo {steps.PATRONI}")
+    greedy = ", ".join(f"repeat(repeat('{number}', 1 << 16), 14000)" for number in range(4))
+    query = f"SELECT num_nulls({greedy})"
+    bed.on(VM, "psql -X", check=False, stdin=query, user="postgres", timeout=BOOT_SECONDS)
+    killed = r"dmesg | grep -oP 'Killed process \d+ \K\S+' | sort -u"
+    # The machine may not answer while it is out of memory.
+    assert bed.wait_until("the kill", lambda: bed.on(VM, killed, check=False)) == "(postgres)"
+    assert bed.on(VM, f"echo {steps.PATRONI}") == patroni
+
+
 def test_a_running_primary_gets_its_watchdog_as_the_plan_says() -> None:
     """It begins as version 0.2 has left it."""
     bed.on(VM, "systemctl stop patroni pgha-watchdog && modprobe -r softdog")
@@ -92,11 +126,6 @@ def test_a_running_primary_gets_its_watchdog_as_the_plan_says() -> None:
     assert bed.on(VM, f"echo {steps.PATRONI}") == patroni
 
 
-def test_the_watchdog_resets_a_primary_whose_patroni_hangs(tmp_path: Path) -> None:
-    boot = boot_id()
-    survive(tmp_path, send_signal("STOP", steps.PATRONI), lambda *_: require_return(boot))
-
-
 def test_the_watchdog_spares_a_primary_whose_etcd_hangs(tmp_path: Path) -> None:
     def signal_etcd(name: str) -> steps.Step:
         return lambda target, _: shell(f"systemctl kill -s {name} etcd")(
@@ -106,28 +135,6 @@ def test_the_watchdog_spares_a_primary_whose_etcd_hangs(tmp_path: Path) -> None:
     boot = boot_id()
     survive(tmp_path, signal_etcd("STOP"), signal_etcd("CONT"), 2 * BEYOND_TTL)
     assert boot_id() == boot
-
-
-def test_a_power_failure_loses_the_page_cache_and_no_commit(tmp_path: Path) -> None:
-    boot = boot_id()
-    cut = in_order(shell("echo cached >/root/unwritten"), power("kill"))
-    survive(tmp_path, cut, in_order(power("start"), lambda *_: require_return(boot)))
-    assert bed.on(VM, "cat /root/unwritten", check=False) != "cached"
-
-
-@pytest.mark.parametrize("number", range(5))
-def test_it_returns_after_a_reboot(number: int) -> None:
-    boot = boot_id()
-    bed.on(VM, "systemctl reboot", check=False)
-    require_return(boot)
-
-
-def test_the_oom_killer_ends_the_session_and_not_patroni() -> None:
-    patroni = bed.on(VM, f"echo {steps.PATRONI}")
-    greedy = ", ".join(f"repeat(repeat('{number}', 1 << 20), 900)" for number in range(4))
-    bed.on(VM, "psql -X", check=False, stdin=f"SELECT num_nulls({greedy})", user="postgres")
-    assert bed.on(VM, r"dmesg | grep -oP 'Killed process \d+ \K\S+' | sort -u") == "(postgres)"
-    assert bed.on(VM, f"echo {steps.PATRONI}") == patroni
 
 
 DISTURBANCES = {
@@ -145,6 +152,4 @@ def test_a_disturbed_primary_loses_no_commit(name: str, tmp_path: Path) -> None:
 
 
 def test_a_replica_takes_over_when_the_disk_fails(tmp_path: Path) -> None:
-    boot = boot_id()
-    repair = in_order(power("kill"), power("start"), lambda *_: require_return(boot))
-    survive(tmp_path, disk("flakey", "0 600 1 error_writes"), repair)
+    survive(tmp_path, disk("flakey", "0 600 1 error_writes"), reboot)
