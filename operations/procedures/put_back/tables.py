@@ -1,7 +1,7 @@
 """Put whole tables back into the live database, in one transaction."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from typing import Any
 
@@ -13,6 +13,7 @@ from operations.procedures.put_back.definitions import Definitions
 from operations.util.screen import show, step, warn
 from pgha.errors import ClusterError
 from pgha.sql import literal
+from pgha.systems.platforms import version_of
 from pgha.text import count, printable, some
 
 # Other sessions wait behind a lock that is not granted yet.
@@ -66,13 +67,19 @@ def _create(copy: Database, live: Database, plan: Definitions, names: Sequence[s
             session.run("CALL pg_temp.create_public()")
         session.run(f"SET ROLE {CREATOR}; {plan.before}")
         if names:  # without any, pg_dump would take all tables
-            dump = copy.command("pg_dump", "--data-only", "--strict-names", "--filter=-")
-            patterns = (name.replace("\\", "\\\\").replace("\n", "\\n") for name in names)
-            session.feed(copy.output(dump, "".join(f"include table {p}\n" for p in patterns)), line)
+            session.feed(_dump_rows(copy, names), line)
     with step("create indexes and keys"):
         session.run(f"{LOCK_TIMEOUT}; SET ROLE {CREATOR}; {plan.after}")
         attempts = literal(json.dumps([asdict(attempt) for attempt in plan.attempts]))
         session.run(f"CALL pg_temp.reconnect({attempts}, '{CREATOR}')")
+
+
+def _dump_rows(copy: Database, names: Sequence[str]) -> Iterator[bytes]:
+    dump = copy.command("pg_dump", "--data-only", "--strict-names")
+    if version_of(copy.tools.bin) < 17:  # without --filter
+        return copy.output(f"xargs -0 {dump}", "".join(f"--table={name}\0" for name in names))
+    patterns = (name.replace("\\", "\\\\").replace("\n", "\\n") for name in names)
+    return copy.output(f"{dump} --filter=-", "".join(f"include table {p}\n" for p in patterns))
 
 
 def _report(

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.e2e.support import adopting, states
+from tests.e2e.support import adopting, deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.adopting import ADDRESS, NETWORK, STANDALONE, assert_nothing_is_lost, client
 from tests.e2e.support.folder import Folder
@@ -52,6 +52,8 @@ def test_accidents_are_found_with_each_compression_and_put_back(folder: Folder) 
     bed.sql("node1", "\\c shop\n" + "".join((create + drop).format(each) for each in methods))
     lines = re.findall(r"with_(\w+).* (\d+-\d+-[0-9A-F]{7,})", folder.run("pgha accidents"))
     assert {method for method, _ in lines} == {*methods}
+    checks = "systemctl list-jobs --no-legend 'pgha-check@*'"
+    bed.wait_until("the first restore test", lambda: not bed.on("node1", checks), deadlines.DEPLOY)
     before = f"--database shop --before {dict(lines)['lz4']}"
     folder.run(f"pgha restore-table public.with_lz4 {before} --put-back -y")
     assert bed.sql("node1", "\\c shop\nTABLE with_lz4") == "42"
