@@ -137,7 +137,8 @@ def has_stanza(bucket: S3Store | AzureStore, response: str, host: str, now: date
 
 def _unreachable(bucket: S3Store | AzureStore, failure: str, output: str) -> Unreachable:
     server, port, _ = address(bucket)
-    first = next(iter(output.strip().splitlines()), "the connection was closed")
+    lines = (line for line in output.splitlines() if re.search("error|no answer|^HTTP", line))
+    first = next(lines, "the connection was closed")
     # OpenSSL prints thread:error:code:library:function:reason:file:line:details.
     fields = first.split(":")
     has_reason = len(fields) > 8 and fields[5] != "system lib"

@@ -9,7 +9,7 @@ from tests.e2e.support.buckets import BucketCluster, backlog
 from tests.e2e.support.stores import ADDRESS, MINIO
 
 SHOP = BucketCluster("shop", ["node1", "node2", "node3"])
-SCALE, ROUNDS, PGBENCH_SECONDS, DELAY_MS = 30, 3, 60, 50
+SCALE, ROUNDS, PGBENCH_SECONDS, DELAY_MS = 100, 3, 60, 50
 COPY = "/data/pgha-restore-test/bench"
 AS_POSTGRES = "cd / && runuser -u postgres --"
 EMPTY = f"rm -rf {COPY} && {AS_POSTGRES} mkdir -m 700 {COPY}"

@@ -206,8 +206,13 @@ def test_of_two_clusters_with_one_name_only_one_writes(store: Store) -> None:
     twin.restore("latest")
     assert twin.last_note() == "last words"
     SHOP.power("start")
-    SHOP.wait_writing()
-    SHOP.note("from the dead")
+    # Its replicas may not stream: they find the timelines of the twin in the archive.
+    bed.wait_until(
+        "the old primary",
+        lambda: ("leader", "running") in SHOP.members().values(),
+        deadlines.REJOIN,
+    )
+    SHOP.query("CHECKPOINT; SELECT pg_switch_wal()")
     assert "has taken over the backups" in SHOP.refused("pgha backup")
     destroy = "pgha destroy --delete-backups --confirm 'shop and its backups'"
     assert "belong to another cluster" in SHOP.refused(destroy)
