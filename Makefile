@@ -181,7 +181,7 @@ bench-backup: .venv/ready  ## measure backups and restores, and write docs/figur
 	$(BIN)/python -m tests.bench.backup
 
 bench-bucket: export PGHA_TESTBED = pgha-bench
-bench-bucket: .venv/ready  ## measure backups, restores and archiving with a bucket, for docs/bucket.md
+bench-bucket: .venv/ready  ## measure backups, restores and archiving with a bucket
 	$(BIN)/python -m tests.bench.bucket
 
 bench-accidents: export PGHA_TESTBED = pgha-bench

@@ -183,6 +183,8 @@ def create_stanza(node: Node) -> Commands:
         # Retry: the primary's archive-push fails until this is done, but may briefly hold the lock.
         command = "stanza-upgrade" if is_upgraded else "stanza-create"
         yield retry(pgbackrest_command(cluster, command), tries=60)
+    if cluster.pgbackrest.bucket:
+        yield StringCommand(repositories.listing_test(cluster, CONFIG))
     # Unlike a backup, this fails if any database host is down.
     if not cluster.other and all(m.name in run.active_hosts() for m in cluster.postgres_members):
         yield pgbackrest_command(cluster, "check")

@@ -34,7 +34,7 @@ def to_bucket(node: Node, secrets: Secrets) -> Commands:
     script = files.render(
         "pgbackrest/pgha-move-backups.j2", cluster=cluster, config=hosts.CONFIG, service=service,
         next_config=NEXT_CONFIG, rclone=rclone.command(bucket), rclone_config=rclone.CONFIG,
-        target=rclone.path(bucket),
+        target=rclone.path(bucket), listing_test=repositories.listing_test(cluster, NEXT_CONFIG),
     )  # fmt: skip
     yield from files.write([
         *hosts.key_files(cluster, secrets),

@@ -70,6 +70,18 @@ def require_keys(cluster: Cluster, secrets: Secrets) -> None:
             secrets.key(repository.name, key)
 
 
+def listing_test(cluster: Cluster, config: str) -> str:
+    """Return a command that fails if the bucket reports the stanza's directory as a file.
+
+    Backups would succeed there, but no restore and no check could list the archive.
+    """
+    return (
+        f'[ "$(runuser -u postgres -- pgbackrest --config={config} --repo=1'
+        f' repo-ls archive/{cluster.stanza})" != . ] || {{ echo "cannot use this bucket: it reports'
+        ' directories as files, as SeaweedFS does with versions" >&2; exit 1; }'
+    )
+
+
 def options_by_number(cluster: Cluster, secrets: Secrets) -> dict[int, dict[str, str | int]]:
     """Return pgBackRest's options for each repository, without the prefix `repo<number>-`."""
     return {

@@ -170,6 +170,8 @@ def intrude(store: Store, cluster: BucketCluster, *kinds: str) -> str:
 
 
 def test_deleted_backups_are_restored_from_their_versions(store: Store) -> None:
+    if not store.has_versions:
+        pytest.skip("this bucket has no versions")
     SHOP.note("before the intruder")
     moment = intrude(store, SHOP, "backup")
     store.request("/pgha/archive/shop/archive.info", "-X PUT -d ransom")
@@ -223,10 +225,12 @@ def test_of_two_clusters_with_one_name_only_one_writes(store: Store) -> None:
 def test_new_hosts_need_only_the_bucket_and_the_secrets(store: Store) -> None:
     twin = BucketCluster("twin/shop", [SPARE])
     twin.note("all is lost")
-    moment = intrude(store, twin, "backup", "archive")
+    twin.wait_archived()
+    as_of = f"--as-of {intrude(store, twin, 'backup', 'archive')}" if store.has_versions else ""
     replace_hosts(store, *NODES, SPARE)
     SHOP.begin(store)
     shutil.copy(twin.path / "secrets.yml", SHOP.path)
-    assert "has no backups" in SHOP.refused("pgha restore latest --new-hosts --confirm shop")
-    SHOP.restore("latest", f"--new-hosts --as-of {moment}")
+    if as_of:
+        assert "has no backups" in SHOP.refused("pgha restore latest --new-hosts --confirm shop")
+    SHOP.restore("latest", f"--new-hosts {as_of}")
     assert SHOP.last_note() == "all is lost"

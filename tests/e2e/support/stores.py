@@ -35,11 +35,12 @@ CURL = f"curl -sS --noproxy '*' --max-time 20 --cacert {CERTIFICATE}"
 
 @dataclass(frozen=True)
 class Store:
-    """A server for S3 with one bucket, which has object lock and so keeps versions."""
+    """A server for S3 with one bucket. If that has versions, it also has object lock."""
 
     package: str
     port: int
     command: str
+    has_versions: bool = False
 
     @property
     def settings(self) -> dict[str, str]:
@@ -75,6 +76,9 @@ class Store:
         bed.docker("cp", str(folder / part), f"{bed.container(HOST)}:/opt/")
 
     def _create_bucket(self) -> bool:
+        if not self.has_versions:
+            self.request("", "-X PUT")
+            return "ListBucketResult" in self.request("?list-type=2")
         self.request("", "-X PUT -H 'x-amz-bucket-object-lock-enabled: true'")
         return "Enabled" in self.request("?versioning=")
 
@@ -125,7 +129,9 @@ MINIO = Store(
     f"HOME=/root MINIO_ROOT_USER={USER} MINIO_ROOT_PASSWORD={SECRET} MINIO_SITE_REGION={REGION}"
     " MINIO_UPDATE=off MINIO_BROWSER=off"
     " /opt/bin/minio server --quiet --certs-dir /etc/store /var/lib/minio-server",
+    has_versions=True,
 )  # fmt: skip
+# With versions, it reports directories as files, and a deploy refuses it.
 SEAWEEDFS = Store(
     "seaweedfs", 8333,
     f"NO_PROXY='*' /opt/bin/weed server -ip={ADDRESS} -dir=/var/lib/seaweedfs -volume.max=50"
