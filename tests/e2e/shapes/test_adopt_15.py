@@ -59,6 +59,16 @@ def test_accidents_are_found_with_each_compression_and_put_back(folder: Folder) 
     assert bed.sql("node1", "\\c shop\nTABLE with_lz4") == "42"
 
 
+def test_lost_rows_are_put_back(folder: Folder) -> None:
+    fill = (
+        "CREATE TABLE many (id int PRIMARY KEY); INSERT INTO many SELECT generate_series(1, 20000)"
+    )
+    bed.sql("node1", f"\\c shop\n{fill}; DELETE FROM many")
+    advice = folder.run("pgha accidents many").splitlines()[-1]
+    folder.run(f"{advice} --put-back -y")
+    assert bed.sql("node1", "\\c shop\nSELECT count(*) FROM many") == "20000"
+
+
 def test_a_logical_slot_is_reported_and_stops_the_upgrade(folder: Folder) -> None:
     bed.sql("node1", "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
     report = folder.run("pgha check")
