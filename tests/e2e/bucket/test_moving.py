@@ -7,6 +7,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.buckets import SPARE, BucketCluster
 from tests.e2e.support.deadlines import REJOIN
 from tests.e2e.support.stores import AZURITE, MINIO, SEAWEEDFS, Store
+from tests.e2e.support.upgrading import WITHOUT_ATTVER
 from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long
@@ -54,9 +55,13 @@ def test_the_backups_move_to_the_bucket(store: Store) -> None:
 
 def test_a_major_upgrade() -> None:
     version = system_of(bed.NAME).postgresql_version
+    for database in ("postgres", "template1", "app"):
+        PARIS.query(f"\\c {database}\n{WITHOUT_ATTVER}")
     assert ": passed" in PARIS.run(f"pgha upgrade --major {version} --test")
-    PARIS.run(f"pgha upgrade --major {version} --confirm paris")
+    # The only replica keeps the way back, so the health checks pass only after --keep.
+    PARIS.shell(f"pgha upgrade --major {version} --confirm paris")
     PARIS.set(f"postgresql_version = {version}")
+    PARIS.run("pgha upgrade --keep -y")
     assert PARIS.query("SHOW server_version").startswith(str(version))
 
 
