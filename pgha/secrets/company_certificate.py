@@ -127,7 +127,7 @@ def _problem(certificate: x509.Certificate, depth: int, now: datetime) -> str:
     if usages and ExtendedKeyUsageOID.SERVER_AUTH not in usages:
         return "is not for servers: it lacks the extended key usage serverAuth"
     if constraints and constraints.path_length is not None and depth - 1 > constraints.path_length:
-        return "does not allow so many CAs below it"
+        return "has more intermediate CAs below it than its path length allows"
     if depth == 0 and digest is None:
         return "is signed with EdDSA, with which PostgreSQL's channel binding fails"
     return ""
