@@ -16,6 +16,20 @@ from tests.testbed.image import SNAPSHOT_IMAGE
 
 # After that, the checks would find old backups, and timers would catch up on them at each start.
 MAX_AGE_SECONDS = 12 * 3600
+# A directory of an image cannot be renamed, so PostgreSQL could not drop a slot of the snapshot.
+COPY_SLOTS = """test -d /data/pgdata/pg_replslot || exit
+cat >/etc/systemd/system/test-slots.service <<END
+[Unit]
+Before=patroni.service
+[Service]
+Type=oneshot
+WorkingDirectory=/data/pgdata
+ExecStart=sh -ec 'cp -a pg_replslot slots; rm -r pg_replslot; mv slots pg_replslot'
+ExecStart=systemctl --no-reload disable test-slots
+[Install]
+WantedBy=multi-user.target
+END
+systemctl --no-reload enable test-slots"""
 
 
 def exists(testbed: str, name: str, version: str) -> bool:
@@ -38,6 +52,7 @@ def take(testbed: str, name: str, version: str, hosts: Sequence[Host]) -> None:
     docker("rmi", *images, check=False)
 
     def save(host: Host) -> str:
+        docker("exec", host.container, "sh", "-c", COPY_SLOTS, check=False)
         docker("stop", "--time", "90", host.container)
         docker("commit", host.container, _image(testbed, name, host), timeout=600)
         return f"saved {host.container}"
