@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
@@ -18,6 +18,7 @@ from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.wait import look_at, wait_until
 from pgha import wal
+from pgha.agents import rewind
 from pgha.agents.early_failover import fence
 from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
@@ -26,11 +27,13 @@ from pgha.postgres.access import pg_hba, pg_ident
 from pgha.postgres.patroni_config import WATCHDOG_MARGIN, bootstrap_configuration
 from pgha.safety import PatroniMember
 from pgha.secrets import Secrets
+from pgha.systems.platforms import PATRONI_PYTHON
 from pgha.systems.versions import Feature
 from pgha.tls import CA_FILE, ServiceIdentity
 
 UNIT, WAIT_NEW_LEADER = "patroni.service", "/usr/local/sbin/pgha-wait-new-leader"
 PG_REWIND = "/usr/local/bin/pgha-pg-rewind"
+REWIND_RELAY = "/usr/local/lib/pgha-rewind.py"
 # In all other states, a member copies the database, recovers from a crash, rewinds, starts or
 # stops. This may take hours, and there are no sessions that read or write.
 IDLE = frozenset({"running", "streaming"})
@@ -166,9 +169,15 @@ def desired_files(node: Node, secrets: Secrets, has_gate: bool) -> list[File | D
     return [
         Directory(cluster.postgresql.data_dir, "postgres", "postgres", "700"),
         *wal_directory.desired_files(node),
+        File(REWIND_RELAY, Path(rewind.__file__).read_text()),
         File(
             PG_REWIND,
-            files.render("patroni/pgha-pg-rewind.j2", bin=node.platform.postgresql_bin),
+            files.render(
+                "patroni/pgha-pg-rewind.j2",
+                bin=node.platform.postgresql_bin,
+                python=PATRONI_PYTHON,
+                relay=REWIND_RELAY,
+            ),
             mode="755",
         ),
         *([File(WAIT_NEW_LEADER, wait_new_leader, mode="755")] if node.is_etcd else []),

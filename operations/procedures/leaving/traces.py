@@ -10,6 +10,7 @@ from operations.etcd import members as etcd
 from operations.monitoring import server as prometheus
 from operations.packages import apt
 from operations.patroni import early_failover, failover_slots, site
+from operations.patroni.members import REWIND_RELAY
 from operations.pgbackrest import claim, clones, hosts, repositories, turns
 from operations.pgbackrest.repositories import UNITS
 from operations.util.errors import readable
@@ -77,7 +78,7 @@ def of(node: Node) -> dict[str, Traces]:
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE,
-             early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site",
+             early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site", REWIND_RELAY,
              model.LIBRARY, model.STATE, f"{STAMP}{findings.TIMER}"),
         ),
         "etcd": Traces(
