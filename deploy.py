@@ -31,6 +31,7 @@ from operations import (
     status,
     system,
     tls,
+    unfreeze,
 )
 from operations.patroni import logins
 from operations.procedures.leaving import remove
@@ -67,6 +68,8 @@ for secrets in host.loop(steps):  # only a new CA takes more than one step
                 keepalived.deploy(node)
     if run.includes_phase("certificates"):
         company.finish(node, secrets)
+    if run.includes_phase("system"):
+        unfreeze.configure(node=node)
     if run.begin_phase("monitoring"):
         monitoring.deploy(node)
     if run.options().rotates:

@@ -1,12 +1,11 @@
 """All faults, as one table."""
 
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Sequence
+from dataclasses import replace
 from random import Random
-from typing import Literal
 
-from chaos import fixtures
+from chaos import fixtures, hanging
 from chaos.choose import (
     active_haproxy,
     all_etcd_members,
@@ -20,15 +19,16 @@ from chaos.choose import (
     replica,
     replicas_then_primary,
 )
+from chaos.fault import Fault
 from chaos.steps import (
     ISOLATE_FROM_ETCD,
+    KEEP_FROZEN,
     PATRONI,
     POSTMASTER,
     RECONNECT,
     SCHEDULE_SWITCHOVER,
-    Step,
+    THAW,
     delay_replay,
-    do_nothing,
     in_order,
     isolate,
     isolate_from_one_replica,
@@ -48,50 +48,6 @@ from chaos.target import Target
 from pgha.metrics import PORTS
 from pgha.procedures.why.causes import Cause
 
-Chooser = Callable[[Target, Random], list[str]]
-Expectation = Literal["writes resume", "no write fails", "writes stop"]
-
-
-@dataclass(frozen=True)
-class Fault:
-    """A fault, and its expected effect.
-
-    + name: as users type it
-    + choose: returns the names of the hosts that it happens to
-    + inject, recover: start and end the fault
-    + duration: seconds between the two
-    + prepare, clean_up: run before the load starts, and after the cluster is healthy again
-    + expected: "no write fails" implies an unchanged timeline; "writes stop" lasts until the fault
-      ends
-    + changes_primary: the fault lasts until there is another primary
-    + cause: what `pgha why` has to name if the primary changes
-    + earlier_cause: that of the first of two faults, if it can change the primary before the second
-    + is_slow: takes minutes, so random schedules leave it out
-    + members: how many database hosts the cluster needs
-    + count: how many faults it consists of
-    + clients: those that run in addition to the usual ones; see `load.LoadPlan`
-    + drill: allowed on a real cluster: it needs a shell on the hosts only, and no manual repair
-    """
-
-    name: str
-    description: str
-    choose: Chooser
-    inject: Step
-    recover: Step = do_nothing
-    duration: float = 0.0
-    prepare: Step = do_nothing
-    clean_up: Step = do_nothing
-    expected: Expectation = "writes resume"
-    changes_primary: bool = False
-    cause: Cause | None = None
-    earlier_cause: Cause | None = None
-    is_slow: bool = False
-    members: int = 1
-    count: int = 1
-    clients: tuple[str, ...] = ()
-    drill: bool = False
-
-
 # --- what happens -----------------------------------------------------------------------------
 
 # Longer than the leader lock's TTL: an isolated or frozen primary has lost the lock by then.
@@ -101,6 +57,7 @@ BETWEEN_STARTS = 5.0
 DURING_VOTE = 3.2
 # The kernel would close the connections of a container, but a host without power cannot.
 CUT_POWER = in_order(isolate(), power("kill"))
+FREEZE_PATRONI = shell(f"{KEEP_FROZEN} kill -s STOP {PATRONI}")
 STOP_ETCD, START_ETCD = shell("systemctl stop etcd"), shell("systemctl start --no-block etcd")
 # For real clusters: a timer on the host starts the member again, even if the drill is killed.
 STOP_ETCD_FOR_A_MINUTE = shell(
@@ -144,14 +101,11 @@ SINGLE: dict[str, Fault] = {
             primary, send_signal("KILL", PATRONI, POSTMASTER), drill=True, cause=Cause.BOTH_CRASHED,
         ),
         Fault(
-            "patroni-frozen", "Patroni on the primary is frozen until its leader lock has expired",
-            primary, send_signal("STOP", PATRONI), send_signal("CONT", PATRONI),
+            "patroni-stays-frozen", "Patroni on the primary is frozen, and cannot be restarted",
+            primary, FREEZE_PATRONI, THAW,
             duration=BEYOND_TTL, changes_primary=True, cause=Cause.PATRONI_HUNG,
         ),
-        Fault(
-            "postmaster-frozen", "PostgreSQL's postmaster on the primary is frozen (SIGSTOP)",
-            primary, send_signal("STOP", POSTMASTER), send_signal("CONT", POSTMASTER), duration=10,
-        ),
+        *hanging.FAULTS,
         Fault(
             "primary-killed", "the primary's host loses power; etcd's leader is on another host",
             primary, CUT_POWER, power("start"),
@@ -221,8 +175,8 @@ SINGLE: dict[str, Fault] = {
             replica, send_signal("KILL", POSTMASTER), duration=5, expected="no write fails",
         ),
         Fault(
-            "replica-patroni-frozen", "Patroni on a replica is frozen",
-            replica, send_signal("STOP", PATRONI), send_signal("CONT", PATRONI),
+            "replica-patroni-frozen", "Patroni on a replica is frozen, and cannot be restarted",
+            replica, FREEZE_PATRONI, THAW,
             duration=BEYOND_TTL, expected="no write fails",
         ),
         Fault(
@@ -348,8 +302,8 @@ DOUBLE: dict[str, Fault] = {
             "replica-keeps-confirming",
             "Patroni on the primary is frozen, and a replica reaches no etcd member",
             primary_then_replicas,
-            in_order(on(1, ISOLATE_FROM_ETCD), on(0, send_signal("STOP", PATRONI))),
-            in_order(on(0, send_signal("CONT", PATRONI)), on(1, RECONNECT)),
+            in_order(on(1, ISOLATE_FROM_ETCD), on(0, FREEZE_PATRONI)),
+            in_order(on(0, THAW), on(1, RECONNECT)),
             duration=BEYOND_TTL + 5, cause=Cause.PATRONI_HUNG,
         ),
     )

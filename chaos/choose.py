@@ -40,6 +40,10 @@ def etcd_follower(target: Target, random: Random) -> list[str]:
     return [random.choice(sorted(set(target.names("etcd")) - target.etcd_leaders()))]
 
 
+def etcd_leader(target: Target, _: Random) -> list[str]:
+    return [*target.etcd_leaders()]
+
+
 def all_etcd_members(target: Target, _: Random) -> list[str]:
     return target.names("etcd")
 

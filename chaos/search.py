@@ -15,14 +15,16 @@ from itertools import product
 from random import Random
 from threading import Event as Signal
 
-from chaos import steps
-from chaos.catalogue import BEYOND_TTL, CANCELING, SINGLE, START_ETCD_NOW, Fault, possible
+from chaos import disks, steps
+from chaos.catalogue import BEYOND_TTL, CANCELING, SINGLE, START_ETCD_NOW, possible
 from chaos.choose import any_member, replica
+from chaos.fault import Fault
 from chaos.steps import Step, patronictl
 from chaos.target import Target, TargetError, wait_until
 
 OF_PRIMARY = {
-    "Patroni": ["patroni-frozen"],
+    "Patroni": ["patroni-stays-frozen"],
+    "disk": ["primary-disk-hangs", "primary-disk-fails", "primary-disk-full"],
     "PostgreSQL": ["postmaster-killed", "patroni-and-postmaster-killed", "postmaster-frozen"],
     "host": [
         "primary-killed", "primary-and-etcd-leader-killed", "primary-paused", "primary-shut-down",
@@ -35,7 +37,8 @@ OF_PRIMARY = {
 }  # fmt: skip
 OF_REPLICA = {
     "Patroni": ["replica-patroni-frozen"],
-    "PostgreSQL": ["replica-postmaster-killed"],
+    "PostgreSQL": ["replica-postmaster-killed", "replica-postmaster-frozen"],
+    "disk": ["replica-disk-hangs", "replica-disk-fails", "replica-disk-full"],
     "host": ["replica-killed"],
     "network": ["replica-isolated", "primary-cut-from-one"],
     "etcd": ["replica-cut-from-etcd"],
@@ -43,6 +46,10 @@ OF_REPLICA = {
 CLIENTS = (*CANCELING, "retries", "retries directly")
 # The fault of the primary begins at this second of its round.
 PRIMARY_AT = 6.0
+START_SERVICES = steps.shell(
+    "for unit in patroni haproxy pgbouncer keepalived; do"
+    " systemctl -q is-enabled $unit && systemctl start --no-block $unit; done"
+)
 
 
 def actions(deploy: Step) -> list[tuple[float, Fault]]:
@@ -131,6 +138,7 @@ def as_fault(round_: Round, log: Callable[[str], None]) -> Fault:
     return Fault(
         name, "", choose, inject, prepare=main.prepare, count=len(round_.faults),
         clean_up=steps.cancel_switchover, clients=round_.clients,
+        needs_disks=any(event.fault.needs_disks for event in events),
     )  # fmt: skip
 
 
@@ -188,16 +196,13 @@ def _acting_primary(target: Target, old: str) -> bool:
 
 def _repair(target: Target) -> None:
     """End all faults, in whatever state they have left each other."""
-    members = target.names("postgres")
 
     def repair(host: str) -> None:
         for step in (steps.power("unpause"), steps.power("start")):
             with suppress(TargetError):
                 step(target, [host])
-        if host not in members:
-            return
         wait_until(f"systemd on {host}", lambda: target.output(host, "systemctl show -p Version"))
-        for step in (steps.RECONNECT, steps.THAW, START_ETCD_NOW):
+        for step in (steps.RECONNECT, steps.THAW, START_ETCD_NOW, START_SERVICES, disks.repair):
             with suppress(TargetError):
                 step(target, [host])
 

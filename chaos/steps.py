@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 
 from chaos.target import PowerAction, Target, wait_until
+from pgha.agents.early_failover.votes import REPLACEMENTS
 from pgha.cluster import ETCDCTL
 
 Step = Callable[[Target, Sequence[str]], None]
@@ -51,6 +52,20 @@ PATRONI = main_process("patroni")
 
 def send_signal(signal: str, *processes: str) -> Step:
     return shell(f"kill -s {signal} {' '.join(processes)}")
+
+
+def freeze(unit: str) -> tuple[Step, Step]:
+    """Return the steps that freeze and continue all processes of a unit."""
+    return shell(f"systemctl kill -s STOP {unit}"), shell(f"systemctl kill -s CONT {unit} || true")
+
+
+def stop(unit: str) -> tuple[Step, Step]:
+    """Return the steps that stop and start a unit."""
+    return shell(f"systemctl stop {unit}"), shell(f"systemctl start --no-block {unit}")
+
+
+KEEP_FROZEN = "systemctl stop pgha-unfreeze 2>/dev/null;"
+"""Before a command that freezes a service: nothing restarts it, as if it could not be killed."""
 
 
 def nft(rules: str) -> str:
@@ -159,7 +174,7 @@ def delay_replay(target: Target, hosts: Sequence[str]) -> None:
         sql(f"BEGIN; {ballast}; DROP TABLE pgha_ballast; COMMIT")(target, [primary])
 
 
-THAW = shell("pkill -CONT -u postgres || true")
+THAW = shell("pkill -CONT -u postgres; systemctl start --no-block pgha-unfreeze; true")
 """Continues Patroni and all processes of PostgreSQL."""
 
 
@@ -199,6 +214,12 @@ def set_early_failover(is_on: bool) -> Step:
         f" && systemctl daemon-reload && systemctl restart {unit}"
     )
     return lambda target, _: change(target, target.names("postgres"))
+
+
+def forget_replacements(target: Target, _: Sequence[str]) -> None:
+    """Lift the limit on how often a primary that hangs is replaced."""
+    key = f"{target.cluster.patroni.namespace}{target.cluster.general.name}/{REPLACEMENTS}"
+    target.control.shell(target.names("etcd")[0], f"{ETCDCTL} del {key}")
 
 
 def switch_over(target: Target, hosts: Sequence[str]) -> None:

@@ -9,9 +9,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 from random import Random
 
-from chaos import clients, invariants
-from chaos.catalogue import Fault
+from chaos import clients, disks, invariants
 from chaos.clients import LoadResult
+from chaos.fault import Fault
 from chaos.load import LoadPlan
 from chaos.observations import Probe, Read, ReplicaCheck
 from chaos.target import Target, wait_until
@@ -111,12 +111,16 @@ def run(
     """
     folder.mkdir(parents=True, exist_ok=True)
     wait_until("a healthy cluster before the fault", target.is_healthy)
+    if fault.needs_disks:
+        disks.provide(target)
     hosts = fault.choose(target, random)
     fault.prepare(target, hosts)
     trial = Trial(fault.name, hosts, f"{datetime.now(UTC):%F %T}")
     primary, timeline = target.primary(), target.timeline()
     checks: list[ReplicaCheck] = []
-    plan = replace(plan, clients=[*fault.clients])
+    plan = replace(plan, clients=[*fault.clients], reconnects=fault.reconnects)
+    if fault.is_pooled:
+        plan = replace(plan, write=(plan.write[0], plan.pooled_port))
     with clients.load(plan, folder / "observations.jsonl") as result, replica_checks(checks):
         trial.fault_began = time.time()
         try:
@@ -195,6 +199,8 @@ def _unexpected(trial: Trial, probes: Sequence[Probe], fault: Fault) -> list[str
             violations.append(
                 f"the timeline changed from {trial.timeline[0]} to {trial.timeline[1]}"
             )
+    if fault.expected == "a twin takes over" and trial.outage >= fault.duration:
+        violations.append("writes did not resume before the fault ended")
     if fault.expected == "writes stop":
         violations += [
             f"{probe.node} still acknowledged a write {trial.fault_ended - probe.ended:.1f} s"

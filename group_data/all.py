@@ -17,6 +17,9 @@ cluster_durability = "quorum"
 # Replicas replace a primary that none of them has reached for 15 % of patroni_ttl (3 s). With False
 # or "async" durability, and while a replica is missing, they wait for all of patroni_ttl.
 cluster_early_failover = True
+# Replace a primary that cannot commit for 70 % of patroni_ttl (14 s), restart frozen services, and
+# route clients around them. With False, status and alerts only report a member that hangs.
+cluster_replace_hanging = True
 
 # This profile sets all timings that are None, and so how soon a failure is detected:
 #   fast     Use it for hosts in one region.

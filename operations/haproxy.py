@@ -54,6 +54,7 @@ def configure(node: Node) -> Commands:
         metrics_port=PORTS["haproxy"],
         exporter=ServiceIdentity("prometheus", node.name),
         lost_primary=LOST_PRIMARY,
+        twins=node.cluster.vrrp_peers(node.host),
         **timing,
     )
     # The drop-in comes last, in one command with the restart: an interrupted run cannot leave
@@ -171,7 +172,6 @@ def _health_checks(check_ms: int, has_error_status: bool) -> dict[str, int]:
         # checks over check_ms, and `primary_now` gives up on a dead host after fast_check_ms.
         "first_checks_ms": check_ms + fast_check_ms + 500,
         "rw_fall": rw_fall,
-        # Two attempts to connect, and the pause between them, end before sessions are closed.
-        "connect_ms": check_ms + fast_check_ms,
-        "attempts_ms": 3 * check_ms + min(check_ms + fast_check_ms, 1000),
+        # The kernel repeats a lost packet in this time. It ends before sessions are closed.
+        "connect_ms": 2 * check_ms + 200,
     }

@@ -353,10 +353,11 @@ class Cluster(Settings):
             rules.append(FirewallRule(self.site_backup_port, "backups for the other site", peers))
         if host.is_haproxy:
             clients = tuple(str(network) for network in self.general.client_networks)
+            twins = tuple(f"{address}/32" for address in self.vrrp_peers(host))
             rules += [
                 FirewallRule(self.haproxy.rw_port, "writes", clients),
                 FirewallRule(self.haproxy.ro_port, "reads", clients),
-                FirewallRule(self.pgbouncer.port, "pooled writes", clients),
+                FirewallRule(self.pgbouncer.port, "pooled writes", unique(clients, twins)),
             ]
             optional = {**self.dedicated_ports, "health checks": self.haproxy.health_port}
             rules += [FirewallRule(port, name, clients) for name, port in optional.items() if port]

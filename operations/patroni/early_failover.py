@@ -94,6 +94,7 @@ def _desired_files(node: Node) -> list[File]:
         "patroni/pgha-early-failover.service.j2",
         patroni_config=node.platform.patroni_config,
         is_early=node.cluster.general.early_failover,
+        replaces_hanging=node.cluster.general.replace_hanging,
         **paths,
     )
     site_guard = site.pre_promote(node.cluster)

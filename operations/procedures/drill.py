@@ -15,7 +15,8 @@ from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import PyinfraError
 
 import facts
-from chaos.catalogue import FAULTS, Fault
+from chaos.catalogue import FAULTS
+from chaos.fault import Fault
 from chaos.target import PowerAction, Target, TargetError
 from operations import operation, run
 from operations.tls import company

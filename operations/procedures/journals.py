@@ -29,8 +29,8 @@ PROMOTIONS = f"{JOURNAL} SYSLOG_IDENTIFIER=patroni 'MESSAGE=server promoting'"
 # The priorities leave out HAProxy's line for each session.
 MATCHES = (
     "SYSLOG_IDENTIFIER=patroni SYSLOG_IDENTIFIER=pgha-early-failover SYSLOG_IDENTIFIER=etcd"
-    " SYSLOG_IDENTIFIER=systemd-journald + _PID=1 + _TRANSPORT=kernel"
-    " + SYSLOG_IDENTIFIER=haproxy PRIORITY=1 PRIORITY=5"
+    " SYSLOG_IDENTIFIER=pgha-unfreeze SYSLOG_IDENTIFIER=systemd-journald + _PID=1"
+    " + _TRANSPORT=kernel + SYSLOG_IDENTIFIER=haproxy PRIORITY=1 PRIORITY=5"
 )
 # A read ends after some of Patroni's loops with a primary, or after some seconds with messages. So
 # it passes an outage of any length, and reaches the next start of a host that was down.

@@ -40,6 +40,7 @@ class General(Component, prefix="cluster_", effect=Effect.RELOAD):
     )
     durability: Literal["quorum", "strict", "async"] = Field(description="quorum, strict or async")
     early_failover: bool = Field(description="True or False")
+    replace_hanging: bool = Field(description="True or False")
     timing: Annotated[Literal["fast", "relaxed"], Effect.ETCD] = Field(
         description="fast or relaxed"
     )

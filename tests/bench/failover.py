@@ -3,6 +3,7 @@
 
     python -m tests.bench.failover                    # faults with a goal, 20 times each
     python -m tests.bench.failover --only switchover primary-killed --repeats 5
+    python -m tests.bench.failover --beside f4a13fa9  # first on that commit, then compare
     python -m tests.bench.failover --rounds 100       # random faults, for hours
     python -m tests.bench.failover --no-fault 30      # 30 minutes of load without a fault
 
@@ -14,14 +15,18 @@ The exception is a slow recovery: the run continues, and fails at the end.
 
 import argparse
 import json
+import os
 import sys
 import time
 from collections.abc import Sequence
 from dataclasses import asdict, replace
 from random import Random
+from statistics import median
+from unittest.mock import patch
 
 from chaos import archive, baseline, catalogue
-from chaos.catalogue import FAULTS, Fault
+from chaos.catalogue import FAULTS
+from chaos.fault import Fault
 from chaos.steps import in_order, set_early_failover
 from chaos.trial import RECOVERY, Trial
 from tests.bench import failover_page
@@ -61,6 +66,7 @@ def parser() -> argparse.ArgumentParser:
     parser.add_argument("--rounds", type=int, help="inject this number of random faults instead")
     parser.add_argument("--seed", type=int, default=int(time.time()), help="repeats a run")
     parser.add_argument("--no-fault", type=float, metavar="MINUTES", help="load without a fault")
+    parser.add_argument("--beside", metavar="COMMIT", help="measure this commit first")
     parser.add_argument("--keep", action="store_true", help="keep the containers")
     return parser
 
@@ -68,6 +74,7 @@ def parser() -> argparse.ArgumentParser:
 def measure(options: argparse.Namespace) -> None:
     """Deploy a cluster and run the trials; raises BenchError if an invariant is violated."""
     run_testbed("up")
+    earlier = measure_release(options.beside, options.repeats) if options.beside else {}
     target = control.testbed_target(TESTBED)
     target.control.pyinfra("deploy.py", "-y", *control.probe_access(TESTBED))
     say(f"seed {options.seed}")
@@ -81,15 +88,31 @@ def measure(options: argparse.Namespace) -> None:
     elif options.only or not options.no_fault:
         kinds = repeated(options.only or MEASURED, options.repeats)
     trials = [run_trial(kind, random) for kind in kinds]
+    for kind, before in earlier.items():
+        if now := [trial.outage for name, trial in zip(kinds, trials, strict=True) if name == kind]:
+            say(f"{kind}: {median(now):.1f} s, and {before:.1f} s with {options.beside}")
     if problems := archive.problems(target):
         raise BenchError(f"the archive is incomplete: {problems[0]}")
     if late := [str(trial) for trial in trials if not trial.passed]:
         raise BenchError(f"replication recovered late in {len(late)} of {len(trials)} trials", late)
 
 
+def measure_release(commit: str, repeats: int) -> dict[str, float]:
+    """Deploy an earlier commit, and return its medians. The next deploy upgrades its cluster."""
+    outages: dict[str, list[float]] = {"primary-killed": [], "switchover": []}
+    with patch.dict(os.environ, PGHA_RELEASE=commit):
+        control.DockerControl(TESTBED).pyinfra("deploy.py", "-y", *control.probe_access(TESTBED))
+        for kind in repeated([*outages], repeats):
+            plan = control.load_plan(TESTBED)
+            trial = control.run_trial(TESTBED, FAULTS[kind], Random(), plan, RESULTS / commit)
+            say(f"{commit}: {trial}")
+            outages[kind].append(trial.outage)
+    return {kind: median(values) for kind, values in outages.items()}
+
+
 def repeated(kinds: Sequence[str], times: int) -> list[str]:
-    """Alternate the kinds of faults; the long one runs only once."""
-    return [kind for number in range(times) for kind in kinds if kind != "etcd-lost" or number == 0]
+    """Repeat each kind in a row, so that no failover waits for the young lock of a switchover."""
+    return [kind for kind in kinds for _ in range(1 if kind == "etcd-lost" else times)]
 
 
 def run_trial(kind: str, random: Random) -> Trial:
@@ -103,6 +126,7 @@ def run_trial(kind: str, random: Random) -> Trial:
     plan = control.load_plan(TESTBED, control.POOLED if is_pooled else control.RW)
     folder = RESULTS / f"{time.strftime('%H%M%S')}-{kind}"
     trial = control.run_trial(TESTBED, fault, random, plan, folder)
+    control.save_logs(control.testbed_target(TESTBED), trial.started, folder)  # for a profile
     save(Record(kind, asdict(trial)))
     say(str(replace(trial, fault=kind)))
     # After a slow recovery, the cluster is healthy again, so the next trial is still valid.

@@ -96,14 +96,19 @@ GOALS = (
          lambda t: not _unacknowledged(t) and _keeps_timeline(t)),
     Goal("postmaster-killed", "PostgreSQL killed (SIGKILL)", "p95 ≤ 5 s, max ≤ 10 s",
          lambda t: p95(_values(t)) <= 5 and max(_values(t)) <= 10),
-    Goal("primary-killed", "primary's host loses power", "p50 ≤ 8 s, max ≤ 12 s", _is_early),
+    Goal("primary-killed", "primary's host loses power", "p50 ≤ 4 s, max ≤ 12 s",
+         lambda t: _is_early(t) and median(_values(t)) <= 4, why="the-loss-of-the-primarys-host"),
     Goal("primary-and-etcd-leader-killed", "host of the primary and of etcd's leader loses power",
          "p50 ≤ 8 s, max ≤ 12 s", _is_early),
     Goal("switchover", "switchover, write port", "p95 ≤ 2 s",
-         lambda t: p95(_values(t)) <= 2, why="a-switchover-stops-writes-for-4-to-6-s"),
+         lambda t: p95(_values(t)) <= 2, why="a-switchover"),
     Goal("switchover-pooled", "switchover, pooled port: slowest write", "0 errors, p95 ≤ 3 s",
          lambda t: not _unacknowledged(t) and p95(_values(t, "slowest_write")) <= 3,
-         "slowest_write", why="a-switchover-stops-writes-for-4-to-6-s"),
+         "slowest_write", why="a-switchover"),
+    *(Goal(kind, FAULTS[kind].description, "p50 ≤ 25 s", lambda t: median(_values(t)) <= 25)
+      for kind in ("primary-disk-hangs", "primary-disk-fails", "postmaster-frozen")),
+    *(Goal(kind, FAULTS[kind].description, "p50 ≤ 5 s", lambda t: median(_values(t)) <= 5)
+      for kind in ("pgbouncer-stopped", "pgbouncer-frozen")),
     Goal("haproxy-host-killed", "HAProxy host with the virtual IP loses power", "max ≤ 3 s",
          lambda t: max(_values(t)) <= 3),
     Goal("etcd-lost", "all etcd members stopped for 5 minutes", "0 failed writes",
@@ -114,7 +119,7 @@ GOALS = (
 )  # fmt: skip
 # This suffix marks a fault without an early failover. The benchmark measures two in both ways.
 AFTER_TTL, LOST_HOST = "-after-ttl", ("primary-killed", "primary-and-etcd-leader-killed")
-COMPARED = (*LOST_HOST, *(kind + AFTER_TTL for kind in LOST_HOST))
+COMPARED = ("switchover", *LOST_HOST, *(kind + AFTER_TTL for kind in LOST_HOST))
 MEASURED = tuple(dict.fromkeys([*(goal.kind for goal in GOALS), *COMPARED]))
 KINDS = tuple(dict.fromkeys([*MEASURED, *FAULTS, *(name + AFTER_TTL for name in FAULTS)]))
 DECISIONS = "docs/contributors/decisions.md"

@@ -74,14 +74,14 @@ def _cluster(figures: Figures, records: Sequence[Record]) -> Iterator[Goal]:
             "an idle cluster without monitoring, of one core", "45 %", "15 %", used,
             15, " %", "health-checks-are-as-rare-as-failover-allows",
         )  # fmt: skip
-    lost_host = "the-loss-of-the-primarys-host-stops-writes-for-6-s"
+    lost_host = "the-loss-of-the-primarys-host"
     for kind, what, before, goal, limit, why in (
         ("primary-killed", "writes stop when the primary's host is lost", "22.5 s",
          "8 s", 8, lost_host),
         ("primary-and-etcd-leader-killed", "the same, if etcd's leader was there, too", "25.9 s",
          "8 s", 8, lost_host),
         ("switchover", "writes stop in a planned switchover", "4.5 s", "3 s", 3,
-         "a-switchover-stops-writes-for-4-to-6-s"),
+         "a-switchover"),
     ):  # fmt: skip
         if trials := failover_page.latest(records, kind):
             yield Goal(what, before, goal, median(t["outage"] for t in trials), limit, " s", why)

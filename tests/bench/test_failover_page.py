@@ -95,11 +95,11 @@ def test_only_faults_with_trials_have_a_row() -> None:
 
 
 def test_failure_modes_receive_the_figures_of_their_fault() -> None:
-    table = "| fault | does | figures |\n| `switchover` | a | |\n| `other` | a | |"
-    records = [Record("switchover", trial(outage=n)) for n in (1.0, 2.0)]
-    records.append(Record("switchover", trial(outage=4.0), by="tests"))
+    table = "| fault | does | figures |\n| `etcd-lost` | a | |\n| `other` | a | |"
+    records = [Record("etcd-lost", trial(outage=n)) for n in (1.0, 2.0)]
+    records.append(Record("etcd-lost", trial(outage=4.0), by="tests"))
     filled = failover_page.with_figures(table, records)
-    assert "| `switchover` | a | 2.0 / 4.0<br>3 trials |" in filled
+    assert "| `etcd-lost` | a | 2.0 / 4.0<br>3 trials |" in filled
     assert "| `other` | a | |" in filled
     assert failover_page.with_figures(filled, records) == filled
 

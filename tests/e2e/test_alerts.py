@@ -16,6 +16,7 @@ from typing import Any
 import psycopg
 import pytest
 
+from chaos import disks
 from chaos.catalogue import FAULTS
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
@@ -122,6 +123,16 @@ def test_alerts_about_hosts_and_etcd() -> None:
             "CertificateExpiresSoon haproxy", "CertificateExpires haproxy",
             "UnitFailed haproxy", "PoolerDown haproxy", f"ExporterDown {replica}",
         )  # fmt: skip
+
+
+def test_the_alert_names_a_member_whose_disk_hangs() -> None:
+    disks.provide(bed.TARGET)
+    primary = bed.primary()
+    disks.DATA.faults()["hangs"](bed.TARGET, [primary])
+    try:
+        wait_for(f"MemberHangs {primary}")
+    finally:
+        disks.repair(bed.TARGET, [primary])
 
 
 def test_alerts_about_sessions() -> None:
@@ -236,7 +247,7 @@ def test_alerts_about_backups() -> None:
 
 # The alert that reports each fault of docs/failure-modes.md, if the fault lasts.
 LASTING = {
-    "patroni-frozen": "ServiceDown",
+    "patroni-stays-frozen": "ServiceDown",
     "primary-killed": "HostDown",
     "primary-and-etcd-leader-killed": "HostDown",
     "primary-paused": "HostDown",

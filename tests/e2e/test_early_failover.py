@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import pytest
 
-from chaos import clients, invariants, steps
+from chaos import clients, disks, invariants, steps
 from operations.patroni.early_failover import LIBRARY, UNIT
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
@@ -131,6 +131,10 @@ def slow_disk(primary: str) -> None:
     bed.on(primary, f"pkill -STOP -x postgres; sleep 4; pkill -CONT -x postgres; {write}")
 
 
+def stall_disk(primary: str) -> None:
+    bed.on(primary, f"{disks.OWN} | grep -x /data && fsfreeze -f /data && sleep 10; {disks.THAW}")
+
+
 def overload(primary: str) -> None:
     bed.on(primary, "for _ in $(seq 16); do timeout 8 sh -c 'while :; do :; done' & done; wait")
 
@@ -150,8 +154,9 @@ def rolling_deploy(_: str) -> None:
 
 @pytest.mark.long
 def test_disturbances_cause_no_vote(cluster: None, tmp_path) -> None:
+    disks.provide(bed.TARGET)
     began, counts = time.time(), Counter[str]()
-    harmless = [lose_packets, slow_disk, lose_packets, overload, lose_packets, restart]
+    harmless = [lose_packets, slow_disk, lose_packets, overload, stall_disk, restart]
     plan = replace(control.load_plan(bed.NAME), nodes={}, read=None)
     with clients.load(plan, tmp_path / "observations.jsonl") as result:
         while not counts or time.time() < began + 60 * MINUTES:

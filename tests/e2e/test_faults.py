@@ -21,7 +21,7 @@ from typing import Any
 import pytest
 
 from chaos import archive, baseline, catalogue
-from chaos.catalogue import Fault
+from chaos.fault import Fault
 from chaos.trial import INVARIANTS, Trial
 from pgha.procedures.why.causes import Cause
 from tests.bench.failover_page import Record

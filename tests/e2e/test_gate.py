@@ -163,7 +163,7 @@ def test_a_scheduled_switchover_does_not_keep_the_only_copy_from_its_promotion(m
 @pytest.mark.long
 def test_a_fence_survives_a_flush_and_a_reboot(members) -> None:
     primary, candidate, fenced = members
-    bed.on(fenced, f"kill -STOP {steps.PATRONI}")  # so it does not follow the new primary
+    bed.on(fenced, f"{steps.KEEP_FROZEN} kill -STOP {steps.PATRONI}")  # it must not follow
     switchover = "switchover {cluster} --leader {primary} --candidate {host} --force"
     take(steps.patronictl(switchover), candidate)
     assert new_primary(primary) == candidate
@@ -184,12 +184,12 @@ def test_a_fence_survives_a_flush_and_a_reboot(members) -> None:
 @pytest.mark.long
 def test_a_primary_whose_patroni_is_frozen_is_stopped(members) -> None:
     primary, *_ = members
-    bed.on(primary, f"kill -STOP {steps.PATRONI}")
+    bed.on(primary, f"{steps.KEEP_FROZEN} kill -STOP {steps.PATRONI}")
     try:
         new_primary(primary)
         assert not is_primary(primary)
     finally:
-        bed.on(primary, f"kill -CONT {steps.PATRONI}")
+        steps.THAW(bed.TARGET, [primary])
 
 
 # --- canceled commits -------------------------------------------------------------------------

@@ -14,6 +14,7 @@ from typing import Any
 import psycopg
 import pytest
 
+from chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 
@@ -144,7 +145,7 @@ def _require_patience(primary: str, sessions: Sequence[psycopg.Connection[Any]])
         for session in sessions:
             transactions.enter_context(session.transaction())
             session.execute(WRITE)
-        bed.on(primary, f"kill -STOP {patroni}")
+        bed.on(primary, f"{steps.KEEP_FROZEN} kill -STOP {patroni}")
         try:
             bed.wait_until(
                 "a failed health check of each HAProxy",
@@ -155,7 +156,7 @@ def _require_patience(primary: str, sessions: Sequence[psycopg.Connection[Any]])
                 deadlines.SERVICE_BACK,
             )
         finally:
-            bed.on(primary, f"kill -CONT {patroni}")
+            steps.THAW(bed.TARGET, [primary])
         for session in sessions:
             session.execute(WRITE)
 
@@ -169,7 +170,7 @@ def _require_end_of_pooled_sessions(primary: str) -> None:
     )
     assert int(bed.sql(primary, count)) > 0
     patroni = "$(systemctl show --value -p MainPID patroni)"
-    bed.on(primary, f"kill -STOP {patroni}")
+    bed.on(primary, f"{steps.KEEP_FROZEN} kill -STOP {patroni}")
     try:
         bed.wait_until(
             "the end of pooled sessions",
@@ -178,7 +179,7 @@ def _require_end_of_pooled_sessions(primary: str) -> None:
         )
         assert bed.primary() == primary, "the leader lock had already expired"
     finally:
-        bed.on(primary, f"kill -CONT {patroni}")
+        steps.THAW(bed.TARGET, [primary])
 
 
 POOL_MODES = {"app": {"owner": "app"}, "jobs": {"owner": "app", "pool_mode": "session"}}

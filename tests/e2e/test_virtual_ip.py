@@ -59,9 +59,9 @@ def test_the_virtual_ip_leaves_a_lost_host_and_does_not_return(cluster: None) ->
 
 def test_the_virtual_ip_leaves_a_host_whose_haproxy_hangs(cluster: None) -> None:
     (old,) = holders()
-    bed.on(old, "systemctl kill -s STOP haproxy")
+    bed.on(old, "systemctl stop pgha-unfreeze; systemctl kill -s STOP haproxy")
     try:
         wait_until_moved_from(old)
     finally:
-        bed.on(old, "systemctl kill -s CONT haproxy")
+        bed.on(old, "systemctl kill -s CONT haproxy; systemctl start pgha-unfreeze")
     assert old not in holders()

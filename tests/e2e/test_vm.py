@@ -8,8 +8,9 @@ from random import Random
 import pytest
 
 from chaos import steps, trial
-from chaos.catalogue import BEYOND_TTL, Fault
-from chaos.steps import in_order, power, send_signal, shell
+from chaos.catalogue import BEYOND_TTL
+from chaos.fault import Fault
+from chaos.steps import in_order, power, shell
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import described
@@ -86,7 +87,11 @@ def test_the_machine_keeps_cloud_init_apparmor_and_its_time_service() -> None:
 
 def test_the_watchdog_resets_a_primary_whose_patroni_hangs(tmp_path: Path) -> None:
     boot = boot_id()
-    survive(tmp_path, send_signal("STOP", steps.PATRONI), lambda *_: require_return(boot))
+    survive(
+        tmp_path,
+        shell(f"{steps.KEEP_FROZEN} kill -STOP {steps.PATRONI}"),
+        lambda *_: require_return(boot),
+    )
 
 
 def test_a_power_failure_loses_the_page_cache_and_no_commit(tmp_path: Path) -> None:
@@ -128,7 +133,7 @@ def test_a_running_primary_gets_its_watchdog_as_the_plan_says() -> None:
 
 def test_the_watchdog_spares_a_primary_whose_etcd_hangs(tmp_path: Path) -> None:
     def signal_etcd(name: str) -> steps.Step:
-        return lambda target, _: shell(f"systemctl kill -s {name} etcd")(
+        return lambda target, _: shell(f"{steps.KEEP_FROZEN} systemctl kill -s {name} etcd")(
             target, target.names("etcd")
         )
 

@@ -338,6 +338,7 @@ def _outputs(name):
                 ["pgha-watchdog.service"],
                 ["chrony.service"],
                 ["pgha-early-failover.service"],
+                ["pgha-unfreeze.service"],
                 ["pgha-verify-pages.timer"],
                 ["pgha-findings.service"],
                 ["pgha-disks.service"],

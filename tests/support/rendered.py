@@ -14,6 +14,7 @@ from operations import (
     pgbouncer,
     ssh_trust,
     system,
+    unfreeze,
 )
 from operations.etcd import auth as etcd_auth
 from operations.etcd import members as etcd
@@ -121,8 +122,9 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
         "platform": platform,
         "facts": BARE,
     }
-    outcome = harness.run(keepalived.configure, with_virtual_ip)
-    contents |= {("haproxy", path): text for path, text in outcome.files.items()}
+    for operation in (keepalived.configure, unfreeze.configure):
+        outcome = harness.run(operation, with_virtual_ip)
+        contents |= {("haproxy", path): text for path, text in outcome.files.items()}
     contents |= _monitoring(platform) | _upgrades(platform) | _sites(platform) | _bucket(platform)
     adopted = Node(adoption.CLUSTER, adoption.CLUSTER.host("node1"), adoption.PLATFORM)
     part = steps.Adoption("primary", adoption.running(), has_begun=False)

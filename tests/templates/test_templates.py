@@ -472,9 +472,9 @@ def test_attempts_to_connect_end_before_haproxy_closes_sessions() -> None:
         in (config["listen rw"])
     )
     for name in ("listen rw", *LISTENERS):
-        assert {"timeout connect 1500ms", "retries 1"} <= set(config[name])
+        assert {"timeout connect 2200ms", "retries 0"} <= set(config[name])
     script = text_of("debian", "haproxy", haproxy.LOST_PRIMARY)
-    assert "ATTEMPTS_MS = 200, 4000" in script, "two attempts, and a second between them"
+    assert "ATTEMPT_MS = 100, 2200" in script
     assert "use_backend last_primary if { nbsrv(primary_now) eq 0 }" in config["listen rw"]
     assert all(" abns@pgha-last-primary " in line for line in config["backend last_primary"])
     assert "shutdown-sessions" not in " ".join(config["listen to_last_primary"])
@@ -517,15 +517,13 @@ def test_connections_of_pgbouncer_wait_for_a_primary() -> None:
     assert "server next_primary abns@pgha-next-primary" in config["backend pools"]
     waiting = config["listen next_primary"]
     assert {"retries 30", "server no_primary 127.0.0.1:1 backup"} <= set(waiting)
-    assert "timeout connect 3000ms" in config["backend pools"], "longer than the checks below need"
-    assert "default-server inter 1000ms rise 1 fall 1" in waiting
-    assert any(
-        line.startswith("server node1 abns@pgha-node1 check addr 10.0.0.11 ") for line in waiting
-    )
+    assert "timeout connect 2200ms" in config["backend pools"], "longer than the checks below need"
+    assert "default-server inter 500ms rise 1 fall 1" in config["backend primary_now"]
+    assert "server node1 abns@pgha-node1 track primary_now/node1" in waiting
     assert config["listen next_primary_node1"] == [
         "bind abns@pgha-node1",
-        "timeout connect 1500ms",
-        "retries 1",
+        "timeout connect 2200ms",
+        "retries 0",
         "server node1 10.0.0.11:5432 track rw/node1 on-marked-down shutdown-sessions",
     ]
     files = harness.run(pgbouncer.configure, case).files

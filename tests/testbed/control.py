@@ -7,7 +7,7 @@ import shlex
 import subprocess
 import sys
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -17,8 +17,8 @@ from typing import IO, cast
 
 import yaml
 
-from chaos import trial
-from chaos.catalogue import Fault
+from chaos import disks, trial
+from chaos.fault import Fault
 from chaos.load import LoadPlan
 from chaos.observations import ReplicaCheck
 from chaos.target import PowerAction, Target, TargetError, wait_until
@@ -102,6 +102,9 @@ class DockerControl:
         return _run(docker, f"{host}: {command}", seconds, stdin)
 
     def power(self, host: str, action: PowerAction) -> None:
+        if action in ("kill", "stop"):  # a process that waits for a disk cannot end
+            with suppress(TargetError):
+                self.shell(host, disks.THAW)
         arguments = {"kill": ["kill", "--signal", "KILL"], "stop": ["stop", "--time", "90"]}
         command = ["docker", *arguments.get(action, [action]), self.containers[host]]
         _run(command, f"docker {action} {host}", COMMAND_SECONDS)
@@ -241,7 +244,9 @@ def run_trial(testbed: str, fault: Fault, random: Random, plan: LoadPlan, folder
     try:
         # Each failover adds copies of the current WAL segment, and pg_rewind transfers all of them.
         # The small load alone would stay in one segment for 40 failovers, and keep all its copies.
-        target.control.shell(wait_until("a primary", target.primary), SWITCH_WAL)
+        wait_until(
+            "a primary", lambda: (name := target.primary()) and target.output(name, SWITCH_WAL)
+        )
         result, _ = trial.run(target, fault, random, plan, folder, partial(replica_checks, testbed))
     except TargetError:
         save_logs(target, since, folder)

@@ -1,7 +1,8 @@
 """The loop of the service: read etcd, and take the steps of the votes and of the gate.
 
-    python3 -m early_failover PATRONI_CONFIG FAILOVER
+    python3 -m early_failover PATRONI_CONFIG HANGS FAILOVER
 
++ HANGS: "replace" a member that hangs, or only "report" it
 + FAILOVER: "early", or "late" to wait for the TTL of the leader lock
 """
 
@@ -15,25 +16,26 @@ import traceback
 from contextlib import suppress
 from pathlib import Path
 
-from . import cancels, gate, nftables, pre_promote, probes, status, votes
+from . import cancels, gate, nftables, pre_promote, probes, selftest, status
 from .etcd import Etcd, EtcdError
 from .fence import Fence
 from .gate import Position, Verdict
-from .keys import LOCK, Keys
+from .keys import LOCK, PULSE, Key, Keys
 from .settings import Settings, split
+from .voting import Voting
 
 POLL_SECONDS = 0.5
 
 
 class Service:
-    def __init__(self, patroni_file: Path, is_early: bool) -> None:
-        self.settings, self.is_early = Settings(patroni_file), is_early
-        self.woken = threading.Event()
+    def __init__(self, patroni_file: Path, is_early: bool, replaces_hanging: bool) -> None:
+        self.settings, self.woken = Settings(patroni_file), threading.Event()
         self.status, self.etcd = status.Status(), Etcd(self.woken.set)
-        port = self.settings.postgres.port
-        self.fence, self.was_unfenced = Fence(port), False
-        self.prober = probes.Prober(self.settings.api_port, port, self.woken.set)
-        self.keys, self.lock_since, self.failed_connections = Keys(), time.monotonic(), 0
+        self.fence, self.was_unfenced = Fence(self.settings.postgres.port), False
+        self.voting = Voting(
+            lambda: self.settings, self.etcd, self.woken.set, is_early, replaces_hanging
+        )
+        self.keys, self.stopped_for, self.failed_connections = Keys(), Key(), 0
         # Of this member as a candidate: its position, and since when which pre_promote waits.
         self.position: Position | None = None
         self.waiting: list[tuple[float, socket.socket]] = []
@@ -46,6 +48,7 @@ class Service:
         while True:
             status.notify("WATCHDOG=1")
             self.woken.clear()
+            self.status.set_hanging(self.voting.hanging)
             try:
                 self.step()
             except EtcdError as error:
@@ -74,11 +77,10 @@ class Service:
             print("restored the fence, which something had removed from nftables")
         waiting = self.waiting[:1]  # its verdict needs a read that begins after its request
         # etcd may be electing a leader now. A request would time out, and delay the vote.
-        is_in_doubt = 0 < self.prober.unanswered < votes.PART_OF_TTL * self.keys.ttl
-        if is_in_doubt and not (waiting or self.etcd.has_changed):
+        if self.voting.is_in_doubt and not (waiting or self.etcd.has_changed):
             return
         keys = self.read()
-        state = self.vote(keys)
+        state = self.voting.step(keys)
         self.guard_promotion(keys)
         for since, client in waiting:
             self.answer(keys, client, time.monotonic() - since)
@@ -87,6 +89,8 @@ class Service:
         elif self.fence.addresses and keys.leader and not gate.is_settled(keys):
             state = f"fenced: {keys.leader} is not the primary yet"
         self.status.set(state)
+        if self.voting.hand_over(keys, POLL_SECONDS):
+            self.woken.set()
 
     def read(self) -> Keys:
         settings = self.settings
@@ -94,39 +98,11 @@ class Service:
             order = {self.keys.leader_address: 2, settings.address: 0}
             endpoints = sorted(settings.etcd_endpoints, key=lambda e: order.get(split(e)[0], 1))
             self.etcd.connect(settings.patroni, endpoints[self.failed_connections % len(endpoints)])
-        keys = self.etcd.read()
+        keys = self.etcd.read(PULSE)
         if keys[LOCK] != self.keys[LOCK]:
-            self.lock_since, self.position = time.monotonic(), None
+            self.position = None
         self.keys, self.failed_connections = keys, 0
-        is_watched = self.is_early and keys.leader != settings.name
-        self.prober.watch(keys.leader_address if is_watched else "", keys[LOCK].revision)
         return keys
-
-    def vote(self, keys: Keys) -> str:
-        """Take a step of the early failover, and return its state."""
-        settings = self.settings
-        if settings.name in settings.dedicated:
-            return "off: a dedicated replica does not vote"
-        voter = votes.Voter(
-            settings.name, settings.voting_replicas, time.monotonic() - self.lock_since,
-            self.prober.unreachable, self.is_early and settings.has_gate,
-        )  # fmt: skip
-        step = votes.next_step(keys, voter)
-        if step is votes.Step.VOTE:
-            self.prober.give_up(etcd_port=split(settings.etcd_endpoints[0])[1])
-            Path(status.VOTED).touch()
-            self.etcd.commit(votes.vote(keys, settings.name), keys)
-        elif step is votes.Step.WITHDRAW:
-            self.etcd.commit(votes.withdrawal(settings.name), keys)
-        elif step is votes.Step.RELEASE and self.etcd.commit(votes.release(keys), keys):
-            print(f"released the leader lock of {keys.leader}: no replica reaches it")
-            self.etcd.revoke(keys[LOCK].lease)  # or its Patroni would take the lease for the lock
-        elif step is votes.Step.CANCEL_SWITCHOVER and self.etcd.commit(votes.cancellation(), keys):
-            print("canceled the switchover: its candidate has not taken the leader lock")
-        if obstacle := votes.obstacle(keys, voter):
-            return f"off: {obstacle}"
-        is_lost = voter.unreachable >= votes.PART_OF_TTL * keys.ttl
-        return f"voted: {keys.leader} is unreachable" if is_lost else f"on: watching {keys.leader}"
 
     def guard_promotion(self, keys: Keys) -> None:
         """Take this member's steps of the gate."""
@@ -138,7 +114,8 @@ class Service:
             self.was_unfenced,
         )  # fmt: skip
         step = gate.next_step(keys, member)
-        if step is gate.Step.STOP and postgres.stop():
+        if step is gate.Step.STOP and postgres.stop() and self.stopped_for != keys[LOCK]:
+            self.stopped_for = keys[LOCK]  # on a disk that hangs, it takes long to end
             print("stopped PostgreSQL: another member has replaced it as the primary")
         elif step is gate.Step.RECORD:
             self.etcd.commit(gate.record(settings.name, postgres.position()), keys)
@@ -175,6 +152,8 @@ class Service:
         with suppress(OSError), client:  # Patroni ends pre_promote when it loses the lock
             outcome = pre_promote.PASSED if verdict.passes else pre_promote.REFUSED
             client.sendall(f"{outcome}{verdict.reason}".encode())
+        if verdict.passes:
+            threading.Thread(target=self.settings.postgres.hurry_promotion, daemon=True).start()
 
 
 def _crash(failure: threading.ExceptHookArgs) -> None:
@@ -187,7 +166,7 @@ if __name__ == "__main__":
     threading.excepthook = _crash
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     try:
-        Service(Path(sys.argv[1]), sys.argv[2] == "early").run()
+        Service(Path(sys.argv[1]), "early" in sys.argv, "replace" in sys.argv).run()
     finally:  # only the fence outlasts the service
-        nftables.load(cancels.TABLE, "")
-        nftables.load(probes.TABLE, "")
+        for table in (cancels.TABLE, probes.TABLE, selftest.TABLE):
+            nftables.load(table, "")

@@ -83,7 +83,7 @@ class Etcd:
         changes = [
             {"request_delete_range": {"key": self._key(name)}}
             if value is None
-            else {"request_put": {"key": self._key(name), "value": _encode(value)}}
+            else {"request_put": self._put(name, value, transaction.lease if name == LOCK else 0)}
             for name, value in transaction.changes.items()
         ]
         return bool(self._post("kv/txn", {"compare": compare, "success": changes}).get("succeeded"))
@@ -99,6 +99,9 @@ class Etcd:
             for line in self._request(connection, "watch", {"create_request": keys}):
                 self.has_changed |= b'"events"' in line
                 self._on_change()
+
+    def _put(self, name: str, value: str, lease: int) -> dict[str, object]:
+        return {"key": self._key(name), "value": _encode(value), "lease": lease}
 
     def _key(self, name: str) -> str:
         return _encode(self._prefix + name)

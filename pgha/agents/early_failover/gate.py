@@ -20,12 +20,11 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import NamedTuple
 
-from .keys import GATE, LOCK, MEMBERS, SYNC, Keys, Transaction
+from .keys import GATE, LOCK, MEMBERS, PRIMARY, SYNC, Keys, Transaction
 
-# Each member's position for a revision of the lock; the last primary and its position; the last
-# member that has passed; why the last candidate has not.
-REPORTS, PRIMARY = f"{GATE}reports/", f"{GATE}primary"
-PASSED, REFUSAL = f"{GATE}passed", f"{GATE}refusal"
+# Each member's position for a revision of the lock; the last member that has passed; why the last
+# candidate has not.
+REPORTS, PASSED, REFUSAL = f"{GATE}reports/", f"{GATE}passed", f"{GATE}refusal"
 # A member that is up reports within this time. Until then, a silent one may still be covered.
 REPORT_SECONDS = 2.0
 
@@ -74,7 +73,7 @@ class Step(Enum):
 
 def is_settled(keys: Keys) -> bool:
     """Return whether the member that holds the lock has been the primary since it took it."""
-    is_recorded = keys.document(PRIMARY).get("name") == keys.leader
+    is_recorded = bool(keys.leader) and keys.primary == keys.leader
     return is_recorded and keys[PRIMARY].revision > keys[LOCK].revision
 
 

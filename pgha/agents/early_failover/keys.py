@@ -8,6 +8,8 @@ from urllib.parse import urlsplit
 
 LOCK, SYNC, CONFIG, SWITCHOVER, MEMBERS = "leader", "sync", "config", "failover", "members/"
 VOTES, GATE = "early-failover/", "gate/"
+# The last primary and its position; the result of its self-test.
+PRIMARY, PULSE = f"{GATE}primary", "pulse"
 
 
 class Key(NamedTuple):
@@ -22,10 +24,12 @@ class Transaction(NamedTuple):
     """Changes of keys that apply only if other keys still have the revision that was read.
 
     + changes: the new values by name; None deletes a key
+    + lease: of a new leader lock
     """
 
     unchanged: list[str]
     changes: dict[str, str | None]
+    lease: int = 0
 
 
 @dataclass(frozen=True)
@@ -52,7 +56,15 @@ class Keys:
 
     @property
     def leader_address(self) -> str:
-        url: str = self.document(MEMBERS + self.leader).get("conn_url", "")
+        return self.address(self.leader)
+
+    @property
+    def primary(self) -> str:
+        """Return the member that has last recorded itself as the primary, or ""."""
+        return self.document(PRIMARY).get("name") or ""
+
+    def address(self, name: str) -> str:
+        url: str = self.document(MEMBERS + name).get("conn_url", "")
         return urlsplit(url).hostname or ""
 
     @property

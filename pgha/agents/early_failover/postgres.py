@@ -9,6 +9,7 @@ import re
 import signal
 import struct
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
@@ -22,6 +23,14 @@ SEGMENT = re.compile(r"[0-9A-F]{24}")
 END = re.compile(r"WAL statistics between \S+ and (\w+)/(\w+):")
 SENDER = "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'"
 COMMAND_SECONDS = 20
+# This flushes a record of WAL. It needs no table, and does not wait for a replica.
+COMMIT = "pg_logical_emit_message(true, 'pgha', 'test')"
+COMMIT_OPTIONS = "-c synchronous_commit=local -c lock_timeout=1s"
+# The queries of this service would fill the log and the statistics.
+QUIET = (
+    "-c log_statement=none -c log_duration=off -c log_min_duration_statement=-1"
+    " -c pgaudit.log=none -c pg_stat_statements.track=none"
+)
 
 
 @dataclass(frozen=True)
@@ -32,7 +41,13 @@ class Postgres:
 
     @property
     def psql(self) -> list[str]:
-        login = f"port={self.port} connect_timeout=2 application_name=pgha-early-failover"
+        return self._psql("connect_timeout=2")
+
+    def psql_to(self, address: str) -> list[str]:
+        return self._psql(f"host={address} dbname=postgres")
+
+    def _psql(self, options: str) -> list[str]:
+        login = f"port={self.port} {options} application_name=pgha-early-failover"
         return [f"{self.bin_dir}/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-d", login]
 
     def is_primary(self) -> bool:
@@ -41,8 +56,32 @@ class Postgres:
         if not pid or os.path.lexists(self.data_dir / "standby.signal"):
             return False
         # After its last checkpoint, it may wait for the archive for minutes.
-        control = self._run("pg_controldata", self.data_dir) if status == "stopping" else ""
-        return not re.search(r"cluster state: +shut down$", control, re.MULTILINE)
+        return status != "stopping" or not self._has_last_checkpoint()
+
+    def wait_shut_down(self, seconds: float) -> bool:
+        """Return whether it has shut down cleanly within some time, and has sent all WAL."""
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            if self._has_sent_all() and self._has_last_checkpoint():
+                return True
+            time.sleep(0.03)
+        return False
+
+    def _has_sent_all(self) -> bool:
+        """Return whether at most the archiver is left, with no more than the last segments.
+
+        Patroni ends the archiver when it has lost the lock. The next primary archives the last
+        segments, too, but may not have all of a backlog.
+        """
+        pid, status = self._postmaster()
+        if status != "stopping":
+            return not pid
+        backlog = (self.data_dir / "pg_wal/archive_status").glob("*.ready")
+        return not _children(pid, b" walsender ") and len([*backlog]) <= 2
+
+    def _has_last_checkpoint(self) -> bool:
+        control = self._run("pg_controldata", self.data_dir)
+        return bool(re.search(r"cluster state: +shut down$", control, re.MULTILINE))
 
     def stop(self) -> bool:
         """End all sessions at once, unless it is stopping already; return whether this did.
@@ -53,6 +92,20 @@ class Postgres:
         if pid and status == "ready":
             os.kill(pid, signal.SIGQUIT)
         return bool(pid) and status == "ready"
+
+    def hurry_promotion(self) -> None:
+        """Wake the recovery. If a promotion interrupts its wait for WAL, it waits once more."""
+        recovery = _children(self._postmaster()[0], b" startup ")
+        with suppress(OSError):  # it ends with the promotion
+            for pid in recovery * 10:
+                time.sleep(0.06)
+                os.kill(pid, signal.SIGHUP)
+
+    def kill(self) -> None:
+        """End a postmaster that is frozen, and so ignores all other signals."""
+        pid, status = self._postmaster()
+        if pid and status in ("ready", "standby"):
+            os.kill(pid, signal.SIGKILL)
 
     def sender(self) -> str:
         """Return the address that it streams from, or ""."""
@@ -107,3 +160,14 @@ class Postgres:
         except subprocess.TimeoutExpired:
             raise TimeoutError(f"{program} did not end") from None
         return done.stdout.decode(errors="replace")
+
+
+def _children(parent: int, word: bytes) -> list[int]:
+    """Return the processes of a postmaster that have a word in their title."""
+    children = []
+    for process in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):  # it has ended
+            is_named = word in (process / "cmdline").read_bytes()
+            if is_named and f"\nPPid:\t{parent}\n".encode() in (process / "status").read_bytes():
+                children.append(int(process.name))
+    return children

@@ -2,10 +2,11 @@
 
 import os
 import socket
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from errno import ECONNREFUSED, EINPROGRESS
 from pathlib import Path
 from select import select
@@ -13,7 +14,8 @@ from threading import Thread
 
 from . import nftables
 
-PROBE_SECONDS = 0.5
+# A probe fails after the first time. After a success, the next one begins after the second.
+PROBE_SECONDS, PAUSE_SECONDS = 0.5, 0.25
 TABLE = "inet pgha_election"
 # The probes have this mark, and pass.
 MARK = 0x70676861
@@ -35,8 +37,11 @@ class Prober:
     + on_failure: called after each probe that has failed
     """
 
-    def __init__(self, api_port: int, port: int, on_failure: Callable[[], object]) -> None:
+    def __init__(
+        self, api_port: int, port: int, etcd_port: int, on_failure: Callable[[], object]
+    ) -> None:
         self._api_port, self._port, self._on_failure = api_port, port, on_failure
+        self._etcd_port = etcd_port
         self._target, self._failures, self._given_up = ("", 0), 0, ""
         Thread(target=self._run, daemon=True).start()
 
@@ -61,10 +66,19 @@ class Prober:
         table = CONNECTIONS.read_text()
         return 0.0 if is_acknowledged(table, self._target[0], self._port) else self.unanswered
 
-    def give_up(self, etcd_port: int) -> None:
+    def give_up(self, address: str) -> None:
         """Let requests to Patroni and etcd there fail at once: for 10 s, or until it answers."""
-        self._given_up = self._target[0]
-        addresses, ports = nftables.address_set([self._given_up]), f"{self._api_port}, {etcd_port}"
+        self._reject(address, f"{self._api_port}, {self._etcd_port}")
+
+    def _leave_etcd(self, address: str) -> None:
+        """Move Patroni to another etcd member before the vote, or it would not see its result."""
+        self._reject(address, str(self._etcd_port))
+        with suppress(OSError):  # its watch sends nothing that the rule could reject
+            command = ["ss", "--kill", "--tcp", "-n", "dst", f"{address}:{self._etcd_port}"]
+            subprocess.run(command, capture_output=True)
+
+    def _reject(self, address: str, ports: str) -> None:
+        self._given_up, addresses = address, nftables.address_set([address])
         nftables.load(TABLE, RULES.format(addresses=addresses, mark=MARK, ports=ports))
 
     def _run(self) -> None:
@@ -74,13 +88,15 @@ class Prober:
             ports = [self._api_port, self._port] if self._failures else [self._api_port]
             if target[0] and not answers(target[0], ports):
                 self._failures += target == self._target
+                if self._failures == 3 and self.unreachable:
+                    self._leave_etcd(target[0])
                 self._on_failure()
             else:
                 self._failures = 0
                 if target[0] and target[0] == self._given_up:
                     self._given_up = ""
                     nftables.load(TABLE, "")
-                time.sleep(PROBE_SECONDS)
+                time.sleep(PAUSE_SECONDS)
 
 
 def answers(address: str, ports: Sequence[int]) -> bool:

@@ -24,6 +24,14 @@ class Settings:
         self.has_gate = server.get("pre_promote") == PRE_PROMOTE
         _, port = split(server["connect_address"])
         self.postgres = Postgres(server["bin_dir"], Path(server["data_dir"]), port)
+        self.ports, self.etcd_port = (self.api_port, port), split(self.etcd_endpoints[0])[1]
+        self.socket = f"{server['parameters']['unix_socket_directories']}/.s.PGSQL.{port}"
+
+    @property
+    def remote_login(self) -> dict[str, str]:
+        """Return the environment with which psql logs in to another member."""
+        login = self.patroni["postgresql"]["authentication"]["rewind"]
+        return {f"PG{name.replace('username', 'user').upper()}": login[name] for name in login}
 
     def current(self) -> "Settings":
         """Return these settings, or new ones if the file has changed."""

@@ -4,6 +4,7 @@ from enum import Enum
 from itertools import pairwise
 from math import inf
 
+from pgha.agents.early_failover import hangs
 from pgha.procedures.why.events import Kind
 from pgha.procedures.why.incident import BOOTS, NOTICE_SECONDS, Incident
 
@@ -41,6 +42,12 @@ class Cause(Enum):
     DISK_FAILED = (
         "The data directory of {0} could not be read or written.",
         "Check the disk and its mount: `journalctl -k` on {0}.")
+    NO_SPACE = "{0} could not write, because its disk was full.", DISK_FULL[1]
+    DISK_HUNG = (
+        "The disk of {0} did not complete writes.",
+        "Check the disk and its storage: `journalctl -k` on {0}.")
+    POSTGRES_HUNG = "PostgreSQL on {0} was frozen, while its disk worked.", READ_LOG
+    FORCED = "A switchover has replaced {0} on request, without waiting for it.", ""
     PATRONI_DIED = "Patroni on {0} ended, and was not back before its lock expired.", READ_LOG
     PATRONI_HUNG = (
         "Patroni on {0} was frozen until its leader lock expired, while the host kept running.",
@@ -78,6 +85,15 @@ class Cause(Enum):
         self.sentence, self.advice = sentence, advice
 
 
+OF_HANG = {
+    hangs.Cause.DISK_HANGS.value: Cause.DISK_HUNG,
+    hangs.Cause.DISK_FAILS.value: Cause.DISK_FAILED,
+    hangs.Cause.DISK_FULL.value: Cause.NO_SPACE,
+    hangs.Cause.POSTMASTER_HANGS.value: Cause.POSTGRES_HUNG,
+    hangs.Cause.COMMIT_HANGS.value: Cause.POSTGRES_HUNG,
+}
+
+
 def cause_of(incident: Incident) -> Cause:
     """Return the cause of an incident."""
     roles = incident.find(
@@ -89,6 +105,8 @@ def cause_of(incident: Incident) -> Cause:
         return Cause.RESTORE
     if not incident.old:
         return Cause.UNKNOWN
+    if cause := _of_hang(incident):
+        return cause
     heartbeat = incident.heartbeat
     if heartbeat is None:
         return _seen_by_others(incident)
@@ -99,6 +117,16 @@ def cause_of(incident: Incident) -> Cause:
     has_paused = woke - heartbeat > incident.quiet_seconds + NOTICE_SECONDS
     until = min(incident.elected, boot - 1, woke - 3 if has_paused else inf)
     return _logged(incident, heartbeat, until) or _of_silence(incident, heartbeat, until, boot)
+
+
+def _of_hang(incident: Incident) -> Cause | None:
+    """Return why the lock was taken from a primary whose Patroni may have run until the end."""
+    old, since = incident.old, incident.followed - NOTICE_SECONDS
+    if incident.find(Kind.FORCED, about=old, since=since):
+        return Cause.FORCED
+    reports = incident.find(Kind.HANGS, about=old, until=incident.elected)
+    is_replaced = incident.find(Kind.REPLACED, about=old, since=since)
+    return OF_HANG.get(reports[-1].values[1]) if reports and is_replaced else None
 
 
 def _logged(incident: Incident, heartbeat: float, until: float) -> Cause | None:

@@ -19,6 +19,7 @@ SOURCES = {
     "postgres": ("patroni", r"(?!\s)(?:(?!:  )[^@])*(?:LOG|FATAL):  (?:\w{5}: )?"),
     "session": ("patroni", r"(?!\s)(?:(?!:  ).)*?"),
     "gate": ("pgha-early-failover", ""),
+    "unfreeze": ("pgha-unfreeze", ""),
     "etcd": ("etcd", ".*?"),
     "haproxy": ("haproxy", ""),
     "systemd": ("systemd", ""),
@@ -122,6 +123,14 @@ class Kind(Enum):
 
     COMMITS_WAIT = "gate", "no replica confirms the waiting", "no replica confirms commits"
     VOTE = "gate", f"voted: {NAME} is unreachable", "{} is unreachable: votes for a failover"
+    HANGS = "gate", rf"{NAME} cannot work: (its? [\w ]+)", "{} cannot work: {}"
+    HANG_VOTE = "gate", f"voted: {NAME} hangs", "{} hangs: votes for a failover"
+    REPLACED = (
+        "gate", f"released the leader lock of {NAME}: it hangs", "releases the leader lock of {}")
+    HANDED_OVER = "gate", f"passed the leader lock to {NAME}", "passes the leader lock to {}"
+    FORCED = (
+        "gate", f"moved the leader lock of {NAME} on request", "pgha moves the leader lock of {}")
+    UNFROZEN = "unfreeze", r"(\w+) is frozen", "{} is frozen, and is restarted"
     LOCK_TAKEN = "gate", f"released the leader lock of {NAME}", "releases the leader lock of {}"
     FENCED = "gate", "stopped PostgreSQL: another member", "the gate stops the replaced primary"
     BLOCKED = "gate", r"no member is promoted: ([\w.@/ -]+)", "no member is promoted: {}"

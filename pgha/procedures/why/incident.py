@@ -118,6 +118,9 @@ class Incident:
         signs = [event.at for event in (self.failed_check, *self.votes, *ends) if event]
         if self.heartbeat and self.find(*BOOTS, on=self.old, since=since) and not self.votes:
             signs.append(self.heartbeat)  # the other hosts may have lost power, too
+        if self.find(Kind.REPLACED, Kind.FORCED, about=self.old, since=since):
+            reports = self.find(Kind.HANGS, about=self.old)
+            signs += [event.at - NOTICE_SECONDS / 2 for event in reports[-1:]]
         if not signs:
             return None
         first, commit = min(signs), self.last_commit

@@ -2,7 +2,8 @@
 
 The model has no clocks: any step can happen at any time, or never. That covers delayed and lost
 messages, partitions in either direction, and processes that freeze and return. The leader lock can
-become free at any time, which covers its expiry, an early failover and a switchover.
+become free at any time, which covers its expiry, an early failover and a switchover. A lock
+that is handed over is one that becomes free, and whose successor wins without a comparison.
 
 One commit is enough, since it can be written at any time. The old primary must never acknowledge it
 unless each promoted member has it. So no commit is lost, and there are no two histories with
@@ -21,7 +22,7 @@ from typing import NamedTuple
 
 from pgha.agents.early_failover import gate
 from pgha.agents.early_failover.gate import Position
-from pgha.agents.early_failover.keys import SYNC, Key, Keys
+from pgha.agents.early_failover.keys import PRIMARY, SYNC, Key, Keys
 
 
 class Hazard(StrEnum):
@@ -242,7 +243,7 @@ def has_all_commits(
     primary = {"name": "old", "position": [1, record]}
     keys = {
         SYNC: Key(json.dumps(sync), revision=2),
-        gate.PRIMARY: Key(json.dumps(primary), revision=1 if record < 0 else 3),
+        PRIMARY: Key(json.dumps(primary), revision=1 if record < 0 else 3),
     }
     return gate.has_all_commits(Keys(keys), covered, Position(1, position), members)
 

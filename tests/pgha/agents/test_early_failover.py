@@ -1,24 +1,37 @@
 """Decisions of the service for failovers. failover_model.py shows why they are safe."""
 
+import errno
 import json
 import os
 import socket
 from dataclasses import replace
+from threading import Event
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
 
-from pgha.agents.early_failover import cancels, gate, probes, status, votes
+from pgha.agents.early_failover import cancels, gate, probes, pulse, selftest, status, votes
 from pgha.agents.early_failover.gate import (
     PASSED,
-    PRIMARY,
     REFUSAL,
     REPORTS,
     Member,
     Position,
     Step,
 )
-from pgha.agents.early_failover.keys import CONFIG, LOCK, SWITCHOVER, SYNC, VOTES, Key, Keys
-from pgha.agents.early_failover.votes import Voter
+from pgha.agents.early_failover.hangs import Cause, Hang, Stopwatch
+from pgha.agents.early_failover.keys import (
+    CONFIG,
+    LOCK,
+    PRIMARY,
+    SWITCHOVER,
+    SYNC,
+    VOTES,
+    Key,
+    Keys,
+)
+from pgha.agents.early_failover.votes import Rank, Voter
 
 NODE1, NODE2, NODE3 = (f"10.0.0.1{number}" for number in (1, 2, 3))
 QUORUM = {"ttl": 20, "synchronous_mode": "quorum"}
@@ -32,7 +45,7 @@ def keys(leader="node1", config=QUORUM, sync=VOTERS, running=(1, 2, 3)):
     by_name[PRIMARY] = Key(json.dumps({"name": "node1", "position": [1, 100]}), 6)
     for number in running:
         member = {"conn_url": f"postgres://10.0.0.1{number}:5432/postgres", "state": "running"}
-        by_name[f"members/node{number}"] = Key(json.dumps(member), 1)
+        by_name[f"members/node{number}"] = Key(json.dumps(member), 1, lease=number)
     return Keys(by_name)
 
 
@@ -57,7 +70,7 @@ SCHEDULED = {SWITCHOVER: '{"leader": "node1", "member": "node2"}'}
 
 
 def voted(*names, **options):
-    return after(keys(**options), *(votes.vote(keys(), name) for name in names))
+    return after(keys(**options), *(votes.vote(keys(), replace(LOST, name=name)) for name in names))
 
 
 @pytest.mark.parametrize(
@@ -103,6 +116,110 @@ def test_an_obstacle_prevents_a_vote_and_withdraws_one(options, changes, obstacl
     assert votes.obstacle(keys(**options), voter) == obstacle
     assert votes.next_step(keys(**options), voter) is votes.Step.WAIT
     assert votes.next_step(voted(voter.name, **options), voter) is votes.Step.WITHDRAW
+
+
+HANGS = Voter("node2", 2, hang=Hang(Cause.DISK_HANGS, 14), rank=Rank(100, 1), now=5000)
+
+
+def ranked(state, **ranks):
+    ballots = (replace(HANGS, name=name, rank=rank) for name, rank in ranks.items())
+    return after(state, *(votes.vote(state, each) for each in ballots))
+
+
+@pytest.mark.parametrize(
+    ("state", "voter", "step"),
+    [
+        (keys(), HANGS, "VOTE"),
+        (keys(), replace(HANGS, is_on=False), "VOTE"),
+        (keys(sync=VOTERS | {"sync_standby": "node2"}), HANGS, "VOTE"),
+        (keys(), replace(HANGS, hang=Hang(Cause.DISK_HANGS, 13)), "WAIT"),
+        (keys(), replace(HANGS, replaces_hanging=False), "WAIT"),
+        (keys(config=QUORUM | {"pause": True}), HANGS, "WAIT"),
+        (keys("node3", sync=VOTERS | {"leader": "node3"}), HANGS, "WAIT"),
+        (ranked(keys(), node2=(100, 1)), HANGS, "WAIT"),
+        (ranked(keys(), node2=(100, 1), node3=None), HANGS, "RELEASE"),
+        (ranked(keys(), node2=None, node3=None), replace(HANGS, rank=None), "WAIT"),
+        (ranked(keys(), node2=None, node3=None), HANGS, "VOTE"),
+        (ranked(keys(), node2=(100, 1), node3=None), replace(HANGS, hang=Hang()), "WITHDRAW"),
+    ],
+)
+def test_next_step_if_the_primary_hangs(state, voter, step):
+    assert votes.next_step(state, voter).name == step
+
+
+@pytest.mark.parametrize(
+    ("second", "third", "lock", "lease"),
+    [((100, 2), (101, 1), "node3", 3), ((100, 1), (100, 2), "node3", 3),
+     ((100, 1), None, "node2", 2), (None, None, None, 0)],
+)  # fmt: skip
+def test_the_lock_goes_to_the_most_wal_and_then_the_highest_priority(second, third, lock, lease):
+    release = votes.release(ranked(keys(), node2=second, node3=third), LOST)
+    assert (release.changes, release.lease) == ({LOCK: lock, SWITCHOVER: None}, lease)
+
+
+def test_a_third_primary_that_hangs_within_half_an_hour_is_kept():
+    state = keys()
+    for _ in range(2):
+        assert votes.is_hanging(state, HANGS)
+        state = after(state, votes.release(state, HANGS), {LOCK: "node1"})
+    assert not votes.is_hanging(state, replace(HANGS, now=5000 + 1799))
+    assert votes.is_hanging(state, replace(HANGS, now=5000 + 1800))
+    assert votes.is_lost(state, replace(LOST, now=5000))
+
+
+@pytest.mark.parametrize(
+    ("more", "name"),
+    [({}, "node2"), ({"scheduled_at": "2030-01-01"}, ""), ({"leader": "node3"}, ""),
+     ({"member": None}, ""), ({"member": "node4"}, "")],
+)  # fmt: skip
+def test_only_a_due_switchover_to_a_voter_is_handed_over(more, name):
+    request = json.dumps({"leader": "node1", "member": "node2"} | more)
+    assert votes.requested_successor(after(keys(), {SWITCHOVER: request})) == name
+
+
+# --- hangs ------------------------------------------------------------------------------------
+
+
+def test_a_test_that_does_not_return_is_a_hang_until_it_does():
+    seen, released = [], Event()
+
+    def tick():
+        seen.append(stopwatch.hang)
+        if seen[1:]:
+            released.set()
+
+    def hang():
+        released.wait()
+
+    stopwatch = Stopwatch(tick)
+    stopwatch.until_passed(hang, Cause.DISK_HANGS)
+    assert (seen[1], stopwatch.hang) == (Hang(Cause.DISK_HANGS, 0.5), Hang())
+
+
+@pytest.mark.parametrize(
+    ("error", "cause"),
+    [(errno.EIO, Cause.DISK_FAILS), (errno.ENOSPC, Cause.DISK_FULL), (errno.EMFILE, None)],
+)
+def test_only_errors_of_the_disk_fail_the_self_test(tmp_path, monkeypatch, error, cause):
+    def fail(_):
+        raise OSError(error, "")
+
+    assert selftest.write_to(tmp_path) is None
+    monkeypatch.setattr(os, "fdatasync", fail)
+    assert selftest.write_to(tmp_path) is cause
+    assert [*tmp_path.iterdir()] == []
+
+
+def test_a_pulse_counts_only_if_it_is_recent_and_from_the_primary(monkeypatch):
+    settings: Any = SimpleNamespace(name="node2")
+    listener = pulse.Listener(lambda: settings)
+    listener.update(state := after(keys(), pulse.beat("node3", HANGS.hang)))
+    assert listener.hang == Hang()
+    listener.update(state := after(state, pulse.beat("node1", HANGS.hang)))
+    assert listener.hang == HANGS.hang
+    monkeypatch.setattr(pulse, "SILENT_SECONDS", 0)
+    listener.update(state)
+    assert listener.hang == Hang()
 
 
 # --- the gate ---------------------------------------------------------------------------------

@@ -111,7 +111,7 @@ def test_what_precedes_a_crash_explains_it(message: str, seconds: int, cause: Ca
 
 def test_dropped_messages_are_no_freeze() -> None:
     message = "systemd-journald[1]: Suppressed 9 messages from patroni.service"
-    assert cause_of(adding(recorded("patroni-frozen"), message, 25)) is Cause.UNRESPONSIVE
+    assert cause_of(adding(recorded("patroni-stays-frozen"), message, 25)) is Cause.UNRESPONSIVE
 
 
 @pytest.mark.parametrize(

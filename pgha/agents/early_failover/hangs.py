@@ -1,0 +1,68 @@
+"""What can hang on a member, and for how long it has."""
+
+import time
+from collections.abc import Callable
+from enum import Enum
+from threading import Thread
+from typing import NamedTuple
+
+TICK_SECONDS = 0.25
+# As parts of the TTL. A hang is reported after 5 of 20 seconds. A primary is replaced after 14:
+# later than the stalls that disks recover from, and before the lock of a hanging Patroni expires.
+REPORTED_PART, REPLACED_PART = 0.25, 0.7
+
+
+class Cause(Enum):
+    """The names are in etcd. The values are for people."""
+
+    DISK_HANGS = "its disk hangs"
+    DISK_FAILS = "its disk returns errors"
+    DISK_FULL = "its disk is full"
+    POSTMASTER_HANGS = "its PostgreSQL answers no new connection"
+    COMMIT_HANGS = "its PostgreSQL does not complete a commit"
+    SILENT = "it answers neither a login nor a commit"
+
+
+class Hang(NamedTuple):
+    cause: Cause | None = None
+    seconds: float = 0.0
+
+    def cause_after(self, seconds: float) -> Cause | None:
+        """Return the cause if it has lasted for this long."""
+        return self.cause if self.seconds >= seconds else None
+
+
+class Stopwatch:
+    """Runs tests that may never return. It counts ticks, so a pause of this host adds no time.
+
+    + on_tick: called at least once per tick
+    """
+
+    def __init__(self, on_tick: Callable[[], object] = lambda: None) -> None:
+        self.hang, self._on_tick = Hang(), on_tick
+
+    def until_passed(self, test: Callable[[], Cause | None], if_it_hangs: Cause) -> None:
+        """Repeat a test until it returns no cause."""
+        while cause := self._run(test, if_it_hangs):
+            time.sleep(TICK_SECONDS)
+            self._count(cause)
+        self.hang = Hang()
+
+    def rest(self, seconds: float) -> None:
+        for _ in range(round(seconds / TICK_SECONDS)):
+            self._on_tick()
+            time.sleep(TICK_SECONDS)
+
+    def _run(self, test: Callable[[], Cause | None], if_it_hangs: Cause) -> Cause | None:
+        results: list[Cause | None] = []
+        thread = Thread(target=lambda: results.append(test()), daemon=True)
+        thread.start()
+        thread.join(TICK_SECONDS)
+        while not results:
+            self._count(self.hang.cause or if_it_hangs)
+            thread.join(TICK_SECONDS)
+        return results[0]
+
+    def _count(self, cause: Cause) -> None:
+        self.hang = Hang(cause, self.hang.seconds + TICK_SECONDS)
+        self._on_tick()

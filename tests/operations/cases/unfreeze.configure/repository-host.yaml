@@ -1,0 +1,4 @@
+host: pgbackrest
+facts:
+  FilesAndUnits: {paths: none}
+noop: no service of this host is watched
