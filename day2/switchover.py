@@ -7,13 +7,18 @@ Without a candidate, the replica with the least lag becomes the primary. PgBounc
 sessions of the pooled port for some seconds, so that their clients see no error; sessions on port
 5000 end. The run ends when every member is healthy again and every HAProxy host routes writes to
 the new primary.
+
+If the primary hangs, or with --data force=yes, the run does not wait for it, and all sessions end.
 """
 
 from operations import preflight, run, status
-from operations.procedures import switchover
+from operations.procedures import switchover, takeover
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 
-switchover.announce(node)
-switchover.deploy(node, secrets, run.options().candidate)
+if takeover.is_needed():
+    takeover.deploy(node, secrets, run.options().candidate)
+else:
+    switchover.announce(node)
+    switchover.deploy(node, secrets, run.options().candidate)
 status.deploy(node)

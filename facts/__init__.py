@@ -12,8 +12,9 @@ from typing_extensions import override
 T = TypeVar("T")
 
 # What every command on a host starts with. Hardened hosts have a stricter umask, which would hide
-# new directories from the services. Variables in /etc/environment may lead psql elsewhere.
-USUAL = "umask 022; unset PGHOST PGUSER PGDATABASE PGSERVICE"
+# new directories from the services. Variables in /etc/environment may lead psql elsewhere, and psql
+# would wait forever for a PostgreSQL that is frozen.
+USUAL = "umask 022; export PGCONNECT_TIMEOUT=30; unset PGHOST PGUSER PGDATABASE PGSERVICE"
 SHELL = f"""sh -c '{USUAL}; exec "$0" "$@"' sh"""
 # sshd starts a command through the user's shell. Text that its startup files print, such as a
 # banner in ~/.bashrc, comes before the command's own output. This shell prints a mark in between.

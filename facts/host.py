@@ -1,6 +1,7 @@
 """A host's system and its data directory, read before anything changes."""
 
 import json
+import re
 import shlex
 from collections.abc import Sequence
 from typing import Any, TypedDict
@@ -10,9 +11,19 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.as_owner import AS_OWNER
+from pgha.agents.early_failover.hangs import Cause
+from pgha.agents.early_failover.status import HANGS, METRICS
 from pgha.systems.sizing import Hardware
 
+# A service that has stopped leaves its last metrics.
+READ_HANGS = f"find {METRICS} -mmin -0.5 -exec grep ^{HANGS} {{}} + 2>/dev/null"
 TIME_SERVICES = "systemd-timesyncd ntpsec ntp ntpd openntpd ptp4l phc2sys"
+
+
+def hangs_in(output: str) -> dict[str, str]:
+    """Return the causes by member, except for a full disk: commands are needed to free it."""
+    causes = re.findall(r'member="(.+)",cause="(.+)"', output)
+    return {name: cause for name, cause in causes if cause != Cause.DISK_FULL.value}
 
 
 class HostInfo(TypedDict):
@@ -27,9 +38,11 @@ class HostInfo(TypedDict):
     + addresses: its IPv4 addresses except for loopback, empty if `ip` is not installed
     + cores: 1 if unknown
     + clock: in seconds since the epoch
+    + hanging: the causes by member, of this one and of the primary
     """
 
     os_release: dict[str, str]
+    hanging: dict[str, str]
     container: str
     sudo: str
     keeps_time: bool
@@ -59,13 +72,14 @@ class HostIdentity(Fact[HostInfo | None]):
             # On Enterprise Linux, `ip` is in /usr/sbin, which a user's PATH may lack.
             ' echo "pgha_addresses=$(PATH="$PATH:/usr/sbin" ip -4 -o addr show 2>/dev/null'
             ' | awk \'{ sub("/.*", "", $4); printf "%s,", $4 }\')";'
+            f" {READ_HANGS};"
             " if ! command -v sudo >/dev/null; then echo pgha_sudo=missing;"
             " elif sudo -n true 2>/dev/null; then echo pgha_sudo=yes; fi"
         )
 
     @override
     def process(self, output: list[str]) -> HostInfo:
-        pairs = (line.partition("=") for line in output if "=" in line)
+        pairs = (line.partition("=") for line in output if "=" in line and HANGS not in line)
         values = {key: (shlex.split(value) or [""])[0] for key, _, value in pairs}
         addresses = values.pop("pgha_addresses", "").split(",")
         container = values.pop("pgha_container", "none")
@@ -80,6 +94,7 @@ class HostIdentity(Fact[HostInfo | None]):
             clock=int(values.pop("pgha_clock", "") or 0),
             addresses=[ip for ip in addresses if ip and not ip.startswith("127.")],
             os_release=values,
+            hanging=hangs_in("\n".join(output)),
         )
 
 

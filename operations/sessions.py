@@ -31,7 +31,7 @@ from pgha.tls import PATRONI_CURL
 CONNECT_SECONDS = 5
 NEEDS_PASSWORD, NO_LOGIN = 77, 255  # exit statuses
 # On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
-CLEAN = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE"
+CLEAN = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE PGCONNECT_TIMEOUT=30"
 
 Process: TypeAlias = "subprocess.Popen[bytes]"
 

@@ -107,6 +107,7 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
     """Return the hosts that are down, outages and unfinished work, each with what to do."""
     down = [f"Warning: {name} is down: {reason}" for name, reason in connection.down().items()]
     lines = ["", *down] if down else []
+    lines += [f"    HINT: {connection.HANGING_HINT}"] * bool(connection.hanging())
     for finding in findings:
         problem, hint = finding.problem, finding.hint
         if finding.state is State.NO_PRIMARY and (reason := early_failover.obstacle(node)):
@@ -216,6 +217,8 @@ def _members(
         state_ = member.state if member else "unknown"
         if state_ == "unreachable" and name in kept:
             role, state_ = "Way Back", "stopped"
+        elif name in connection.hanging():
+            state_ = "hanging"
         rows.append((name, cluster.host(name).address, role, state_, timeline, lag))
     zones = ["Zone", *(member.zone for member in cluster.postgres_members)]
     with_zones = [(*row, zone) for row, zone in zip(rows, zones, strict=True)]

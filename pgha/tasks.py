@@ -112,6 +112,8 @@ TASKS = {task.name: task for task in (
 
     Task("switchover", "day2/switchover.py", "candidate", "candidate",
          needs=(), runs_in=ROLES_ARE_FREE),
+    Task("switchover --force", "day2/switchover.py", "candidate force", "candidate", when="force",
+         needs=(), runs_in=ROLES_ARE_FREE | NO_PRIMARY),
     Task("failover", "day2/failover.py", "candidate confirm", "candidate",
          needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
     Task("restart", uses=MEMBERS, needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),

@@ -8,9 +8,11 @@ from pyinfra import inventory, state
 from pyinfra.api import Host as Connection
 from pyinfra.api.exceptions import ConnectError
 
+from facts.host import HostIdentity
 from operations import run
-from operations.util import connection, patches
+from operations.util import connection, hanging, patches
 from operations.util.errors import report_errors
+from operations.util.reading import read
 from operations.util.screen import tell
 from pgha.errors import ClusterError
 from pgha.inventory import examples
@@ -20,6 +22,7 @@ from pgha.text import listed
 
 # The status waits for a host until it has taken this much longer than the others.
 LATE_SECONDS = 1.5
+ANSWER_SECONDS = 30
 
 
 @report_errors()
@@ -37,6 +40,7 @@ def choose() -> None:
     used = [each for each in selected if each.name not in known or each.name in useful]
     _refuse_examples(selected[0])
     _connect(used, is_hasty=task.name == "status")
+    _leave_hanging(used)
     down = connection.down()
     if not any(each.connected for each in used):
         problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
@@ -46,7 +50,10 @@ def choose() -> None:
         )
     for each in used:
         if each.name in known and not each.connected and known[each.name].groups & run.needs():
-            raise _missing(each.name, f"could not connect to it: {down[each.name]}")
+            problem = f"could not connect to it: {down[each.name]}"
+            raise _missing(each.name, connection.hanging().get(each.name, problem))
+    for name, cause in connection.hanging().items():
+        run.unfit_hosts[name] = f"{name} cannot work: {cause}", connection.HANGING_HINT
     if not task.is_partial:  # otherwise, pyinfra lets them fail
         state.limit_hosts = [each for each in used if each.connected]
     for name, reason in down.items() if task.name not in ("status", "check") else ():
@@ -80,6 +87,28 @@ def _connect(hosts: list[Connection], is_hasty: bool) -> None:
                 connection.give_up(attempts[each], f"no answer in {time.monotonic() - began:.0f} s")
     for each in attempts:
         each.get()  # raises what is no problem of the host, such as an unreadable key
+
+
+def _leave_hanging(hosts: list[Connection]) -> None:
+    """Count the hosts that hang as down, and watch the others."""
+    reads = {
+        each.name: gevent.spawn(read, HostIdentity, each.name, _sudo=False, _ignore_errors=True)
+        for each in hosts
+        if each.connected
+    }
+    causes: dict[str, str] = {}
+    for done in gevent.iwait([*reads.values()], ANSWER_SECONDS):
+        causes |= done.value["hanging"] if done.value else {}
+        if all(each.dead or name in causes for name, each in reads.items()):
+            break
+    late = [name for name, each in reads.items() if not each.dead]
+    causes = dict.fromkeys(late, f"a command did not end within {ANSWER_SECONDS} s") | causes
+    gevent.killall([*reads.values()])
+    for each in hosts:
+        if each.name in causes:
+            connection.leave_hanging(each, causes[each.name])
+        else:
+            patches.around_commands(each, hanging.watched)
 
 
 def require_needed() -> None:

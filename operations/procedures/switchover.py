@@ -33,6 +33,8 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError, NotReady
 from pgha.safety import PatroniMember, leader, plan_switchover, switchover_candidate, without_copy
 from pgha.secrets import Secrets
+from pgha.sql import literal
+from pgha.tasks import command
 from pgha.tls import CA_FILE, ServiceIdentity
 
 # Patroni makes a replica that has just returned a synchronous standby some loops later. Copies of
@@ -42,6 +44,7 @@ READY_SECONDS = 90.0
 ANSWER_SECONDS = 60
 # The old primary writes a shutdown checkpoint, most of which `prepare` has already done.
 HEALTHY_SECONDS = 300.0
+CHECKPOINT_SECONDS = 120
 # The pools resume within a second of the switchover. If they have not after five seconds, stopping
 # the service resumes them.
 RESUME = (
@@ -124,7 +127,13 @@ def prepare(node: Node, candidate: str | None) -> Commands:
     )
     _require_libraries(node, candidate)
     # What is on disk now need not be written during the switchover, while clients wait.
-    yield postgresql.sql(node, ["CHECKPOINT;"])
+    problem = literal(f"could not complete a checkpoint within {CHECKPOINT_SECONDS} s")
+    hint = literal(f"Try again. If it hangs, run `{command('switchover', force='yes')}`.")
+    yield postgresql.sql(node, [
+        f"SET statement_timeout = '{CHECKPOINT_SECONDS}s';",
+        "DO $$BEGIN CHECKPOINT; EXCEPTION WHEN query_canceled THEN"
+        f" RAISE {problem} USING HINT = {hint}; END$$;",
+    ])  # fmt: skip
 
 
 @operation("Pause pooled sessions")

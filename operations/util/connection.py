@@ -30,6 +30,9 @@ SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
 _after_reconnect: list[Callable[[], None]] = []
 down = per_run(dict[str, str])
 """By name, why a host did not answer. This run does not wait for it again."""
+hanging = per_run(dict[str, str])
+"""The same for those of them that accept a login, but on which commands may never return."""
+HANGING_HINT = 'See "A member hangs" in docs/failover.md.'
 
 
 def configure(config: Any) -> None:
@@ -50,6 +53,12 @@ def give_up(other: Host, reason: str) -> None:
     down()[other.name] = reason
     facts.DOWN.add(other.name)
     patches.never_connect(other, reason)
+
+
+def leave_hanging(other: Host, cause: str) -> None:
+    hanging()[other.name] = cause
+    other.disconnect()
+    give_up(other, cause)
 
 
 def sudo_password(name: str) -> str:

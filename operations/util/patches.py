@@ -64,6 +64,17 @@ def never_connect(host: Host, reason: str = "") -> None:
     vars(host.connector)["connect"] = connect
 
 
+def around_commands(host: Host, wrapper: Callable[[Host, Callable[[], Any]], Any]) -> None:
+    """Let a function run each command and upload of a host that uses SSH."""
+
+    def call(method: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+        return wrapper(host, partial(method, host, *arguments, **options))
+
+    if isinstance(host.connector, SSHConnector):
+        for method in (Host.run_shell_command, Host.put_file):
+            vars(host)[method.__name__] = partial(call, method)
+
+
 def use_sudo_password(password: str) -> None:
     """Give sudo a password. Over SSH, pyinfra would put it into each command line."""
     for host in inventory:

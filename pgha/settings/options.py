@@ -60,6 +60,11 @@ class Options(Component, prefix=""):
     renew: Literal["certificates"] | None = Field(None, description="certificates, or leave it out")
     # day2/
     candidate: str | None = Field(None, description="the name of a database host")
+    force: Literal["yes"] | None = Field(
+        None,
+        title="Do not wait for the old primary, such as for its checkpoint. All its sessions end.",
+        description="yes, or leave it out",
+    )
     secrets: str | None = Field(None, description="names of passwords, separated by commas")
     role: str | None = Field(None, description="the name of a role")
     secret: str | None = Field(None, description="the name of a secret")

@@ -42,18 +42,19 @@ def psql(replica: bool, database: str, arguments: Sequence[str]) -> None:
 
 @command(HEADING)
 @click.argument("name", metavar="[HOST]", required=False)
+@options("force")
 @YES
-def switchover(name: str | None, yes: bool) -> None:
+def switchover(name: str | None, force: str | None, yes: bool) -> None:
     """Move the primary to another host.
 
     By default, that is the replica with the least lag. Clients of the pooled port see no error.
-    Sessions on port 5000 end.
+    Sessions on port 5000 end. This also works if the primary hangs.
 
     \b
         pgha switchover
         pgha switchover node2
     """
-    run("switchover", {"candidate": name and host(name)}, confirms=not yes)
+    run("switchover", {"candidate": name and host(name), "force": force}, confirms=not yes)
 
 
 @command(HEADING)

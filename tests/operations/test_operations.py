@@ -42,6 +42,7 @@ def test_every_operation_has_cases() -> None:
 WITHOUT_CASES = {
     "checks.report.print_report",
     "checks.run_checks",
+    "procedures.takeover.move_lock",
     "procedures.leaving.backups.set_aside",
     "procedures.leaving.destroy.confirm",
     "procedures.leaving.destroy.finish",

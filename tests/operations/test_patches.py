@@ -44,6 +44,14 @@ def test_a_refusal_prints_no_traceback(
     assert capsys.readouterr().err == ""
 
 
+def test_a_function_runs_each_command(state: State) -> None:
+    (host,) = state.inventory
+    patches.around_commands(host, lambda each, command: (each.name, command()))
+    vars(host.connector)["run_shell_command"] = lambda command: f"ran {command}"
+    result: object = host.run_shell_command("true")
+    assert result == ("db1", "ran true")
+
+
 def test_a_script_gets_a_module() -> None:
     patches.register([Path("/x/script.py")])
     assert sys.modules.pop("script.py").__file__ == "/x/script.py"

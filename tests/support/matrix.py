@@ -111,6 +111,7 @@ USES = {
     "rotate certificates": Use("rotate certificates", misses_hosts=True),
     "rotate ca": Use("rotate ca prepare"),
     "switchover": Use("switchover"),
+    "switchover --force": Use("switchover --force"),
     "failover": Use("failover --confirm pgha", {"primary": ""}, NO_PRIMARY),
     "restart": Use("restart @fake/node3"),
     "reinit": Use("reinit @fake/node3"),

@@ -281,6 +281,8 @@ class Simulation:
         self._restore(host, command, stdin)
         if request := re.search(r'/switchover"(?s:.*)candidate\W+fake/(\w+)', stdin):
             self.primary = request[1]
+        elif handover := re.search(r"put --lease=\S+ \S+ @fake/(\w+)", command):
+            self.primary = handover[1]
         elif "patronictl" in command and " failover " in command:
             self.primary = host
         elif re.search(r"pgha-site (request|promote)", command):

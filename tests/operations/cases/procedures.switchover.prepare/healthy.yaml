@@ -12,4 +12,5 @@ commands:
     SET log_min_error_statement = 'panic';
     SET pg_stat_statements.track = 'none';
     DO $$BEGIN IF current_setting('cluster_name') <> 'pgha' THEN RAISE 'the PostgreSQL on this host does not belong to cluster pgha'; END IF; END$$;
-    CHECKPOINT;
+    SET statement_timeout = '120s';
+    DO $$BEGIN CHECKPOINT; EXCEPTION WHEN query_canceled THEN RAISE 'could not complete a checkpoint within 120 s' USING HINT = 'Try again. If it hangs, run `day2/switchover.py --data force=yes`.'; END$$;

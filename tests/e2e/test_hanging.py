@@ -1,0 +1,160 @@
+"""A part that hangs is replaced, one that is only busy is not, and people can always act.
+
+test_faults.py has each part in each manner under load.
+"""
+
+import json
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, chdir, contextmanager, suppress
+
+import psycopg
+import pytest
+
+from chaos import disks, steps
+from pgha.agents.early_failover.votes import REPLACEMENTS
+from pgha.cluster import ETCDCTL
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import pgha
+
+pytestmark = pytest.mark.long
+# Longer than a primary may hang, also if the replicas have to test it themselves.
+BEYOND_LIMIT = 22
+WRITE = "SELECT pg_logical_emit_message(true, 'pgha', 'test')"
+
+
+@pytest.fixture
+def primary(cluster: None) -> str:
+    disks.provide(bed.TARGET)
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
+    steps.forget_replacements(bed.TARGET, [])
+    return bed.primary()
+
+
+@contextmanager
+def during(begin: steps.Step, end: steps.Step, *hosts: str) -> Iterator[None]:
+    begin(bed.TARGET, hosts)
+    try:
+        yield
+    finally:
+        end(bed.TARGET, hosts)
+
+
+def hanging_disk(*hosts: str):
+    return during(disks.DATA.faults()["hangs"], disks.repair, *hosts)
+
+
+def replica_of(primary: str) -> str:
+    return next(node for node in bed.NODES if node != primary)
+
+
+def wait_logged(node: str, since: float, text: str) -> None:
+    journal = f"journalctl -q -o cat -u pgha-early-failover --since @{since:.3f}"
+    bed.wait_until(text, lambda: text in bed.on(node, journal), deadlines.FAILOVER)
+
+
+def can_write(port: int = bed.RW) -> bool:
+    with suppress(psycopg.OperationalError), bed.connect(port, host=bed.VIRTUAL_IP) as session:
+        return bool(session.execute(WRITE))
+    return False
+
+
+def test_people_can_move_a_primary_that_the_limit_keeps(primary: str, tmp_path) -> None:
+    began, replica = time.time(), replica_of(primary)
+    bed.on(replica, f"{ETCDCTL} put /service/pgha/{REPLACEMENTS} '{json.dumps([began, began])}'")
+    with hanging_disk(primary), chdir(tmp_path):
+        wait_logged(replica, began, "off: 2 primaries were replaced within 30 minutes")
+        assert f"{primary} is down: its disk hangs" in pgha("status", status=1)
+        assert f"{primary} cannot work: its disk hangs" in pgha("check", status=1)
+        assert f"needs {primary}, but its disk hangs" in pgha("deploy", "-y", status=1)
+        assert f"takes over without waiting for {primary}" in pgha("switchover", "-y")
+        assert can_write()
+        assert f"has replaced {primary} on request" in pgha("why")
+
+
+def test_a_command_ends_if_a_disk_begins_to_hang_during_it(primary: str, tmp_path) -> None:
+    replica, script = replica_of(primary), tmp_path / "hang.py"
+    command = f"{disks.OWN} | grep -x /data && fsfreeze --freeze /data && touch /data/never"
+    script.write_text(f"from pyinfra.operations import server\nserver.shell({command!r})")
+    with during(steps.do_nothing, disks.repair, replica):
+        run = bed.pyinfra("day2/status.py", str(script), "-y", "--limit", replica)
+    assert f"stopped waiting for {replica}: its disk hangs" in run.stderr
+
+
+def test_a_forced_switchover_ends_one_that_waits_for_a_checkpoint(primary: str) -> None:
+    replica = replica_of(primary)
+    freeze = steps.shell("pkill -STOP -f '^postgres: .*checkpointer'")
+    with during(freeze, steps.THAW, primary):
+        request = f"patronictl switchover --leader {primary} --candidate {replica} --force"
+        bed.on(replica, f"cd / && ! timeout 10 runuser -u postgres -- {request}")
+        pgha("switchover", "--force", "-y", replica)
+        assert bed.sql(replica, "SELECT pg_is_in_recovery()") == "f"
+
+
+def test_replicas_replace_a_primary_that_cannot_report_its_hang(primary: str) -> None:
+    began = time.time()
+    with during(*steps.stop("pgha-early-failover"), primary), hanging_disk(primary):
+        wait_logged(replica_of(primary), began, "it answers neither a login nor a commit")
+        bed.wait_until("a write", can_write, deadlines.FAILOVER)
+
+
+def test_a_locked_catalog_and_a_full_connection_limit_are_no_hang(primary: str) -> None:
+    timeline = bed.TARGET.timeline()
+    bed.sql(primary, f"BEGIN; LOCK pg_db_role_setting; SELECT pg_sleep({BEYOND_LIMIT})")
+    with ExitStack() as sessions, during(*steps.stop("pgha-early-failover"), primary):
+        first = sessions.enter_context(bed.connect(bed.RW))
+        with pytest.raises(psycopg.OperationalError, match=r"connection slots|too many"):
+            [sessions.enter_context(bed.connect(bed.RW)) for _ in range(1000)]
+        first.execute(f"SELECT pg_sleep({BEYOND_LIMIT})")
+    assert bed.TARGET.timeline() == timeline
+
+
+def test_the_primary_stays_if_all_disks_hang(primary: str) -> None:
+    began, timeline = time.time(), bed.TARGET.timeline()
+    with hanging_disk(*bed.NODES):
+        for node in {*bed.NODES} - {primary}:
+            wait_logged(node, began, f"voted: {primary} hangs")
+    bed.wait_until("a write", can_write)
+    assert bed.TARGET.timeline() == timeline
+
+
+def test_reads_avoid_a_replica_whose_disk_hangs(primary: str) -> None:
+    replica = replica_of(primary)
+
+    def state() -> str:
+        return bed.server_state("haproxy", "ro_replicas", replica)
+
+    with hanging_disk(replica):
+        bed.wait_until("a failed check", lambda: state().startswith("DOWN"), deadlines.FAILOVER)
+    bed.wait_until("a passed check", lambda: state().startswith("UP"))
+
+
+def test_the_other_pgbouncer_serves_and_other_sessions_continue(cluster: None) -> None:
+    proxy = bed.TARGET.active_haproxy()
+
+    def pooler() -> str:
+        with bed.connect(bed.POOLED, host=bed.VIRTUAL_IP) as session:
+            return str(next(session.execute("SELECT inet_client_addr()"))[0])
+
+    assert pooler() == bed.HOSTS[proxy].address
+    with (
+        bed.connect(bed.RW, host=bed.VIRTUAL_IP) as session,
+        during(*steps.stop("pgbouncer"), proxy),
+    ):
+        bed.wait_until("a pooled write", lambda: can_write(bed.POOLED), deadlines.SERVICE_BACK)
+        session.execute(WRITE)
+        assert bed.TARGET.active_haproxy() == proxy
+    bed.wait_until("its own PgBouncer again", lambda: pooler() == bed.HOSTS[proxy].address)
+
+
+def test_a_rewind_copies_no_spare_segment(primary: str) -> None:
+    began, spare = time.time(), "/data/pgdata/pg_wal/00000001000000FF00000000"
+    bed.on(primary, f"systemctl stop --no-block patroni; kill -KILL {steps.POSTMASTER}")
+    new = bed.wait_until("another primary", lambda: bed.primary().replace(primary, ""))
+    bed.wait_until("a write", can_write)
+    bed.on(new, f"runuser -u postgres -- truncate -s 16M {spare}")
+    bed.on(primary, "systemctl start patroni")
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
+    assert "pg_rewind exit code=0" in bed.on(primary, f"journalctl -u patroni -S @{began:.0f}")
+    assert bed.on(primary, f"ls {spare}", check=False) == ""
