@@ -24,11 +24,36 @@ INTRODUCTION = """\
 Set these in `group_data/all.py` in the folder of your cluster, and deploy. `pgha plan` shows what
 that will cost. A deploy refuses unknown names and invalid values before it changes any host.
 `pgha deploy --set name=value` overrides a setting for one run.
+
+Directories are absolute paths with at least two levels. Schedules are `OnCalendar` expressions of
+systemd. The last column says what a change costs:
+
+| Change | Effect |
+|---|---|
 """
+LABELS = {
+    Effect.LATER: "none",
+    Effect.RELOAD: "reload",
+    Effect.OBJECTS: "SQL",
+    Effect.ADDRESS: "reconnect",
+    Effect.ETCD: "etcd",
+    Effect.PARAMETERS: "restart",
+    Effect.PRIMARY: "switchover",
+    Effect.NEXT_START: "deferred",
+    Effect.CONFIRMED: "confirm",
+    Effect.FIXED: "fixed",
+}
 CHANGES = {
     Effect.LATER: "applies from the next run, without a restart",
     Effect.FIXED: "is refused on a running cluster",
 }
+# Error messages need the whole description of a type. The page leaves out what its introduction,
+# or the setting's name, default and meaning, already say.
+REPETITIONS = re.compile(
+    r"^(a port from|True or False|an absolute path with at least|a command,|a \w+ as in ).*"
+    r"|^an OnCalendar expression of systemd, such as [^,]+(, or )?"
+    r"|^a number of \w+, |^a list of |, or (None|\[\]|\"\")$"
+)
 # Settings that belong to no component: their values, and the effect of a change.
 OTHERS = {
     "secrets_file": ("a path, relative to the inventory", Effect.LATER),
@@ -43,6 +68,7 @@ ENTRY = re.compile(r'"([^"]+)" in (?:docs)/(\S+\.md)')
 def page() -> str:
     """Return the page, in the order of group_data/all.py."""
     text = INTRODUCTION
+    text += "".join(f"| {LABELS[effect]} | {CHANGES.get(effect, effect)} |\n" for effect in Effect)
     values, limits = defaults(), dict(OTHERS)
     for model in COMPONENTS.values():
         for name, field in model.model_fields.items():
@@ -53,13 +79,16 @@ def page() -> str:
             title, _, note = section.partition(": ")
             text += f"\n## {title}\n\n"
             text += f"{with_links(note[0].upper() + note[1:])}.\n\n" if note else ""
-            text += "| Setting and default | Meaning |\n|---|---|\n"
+            text += "| Setting and default | Meaning and values | Change |\n|---|---|---|\n"
         if not meaning.endswith("."):
             raise SystemExit(f"{name} needs a comment in group_data/all.py, in whole sentences")
         description, effect = limits[name]
-        details = f"Use {description}. A change {CHANGES.get(effect, effect)}."
-        row = f"| **`{name}`**<br>{_default(values[name])} | {meaning}<br>*{details}* |\n"
-        text += with_links(row)
+        default = _default(values[name])
+        allowed = REPETITIONS.sub("", description).removesuffix(f", such as {default.strip('`')}")
+        details = f"<br>*{allowed}*" if allowed else ""
+        text += with_links(
+            f"| **`{name}`**<br>{default} | {meaning}{details} | {LABELS[effect]} |\n"
+        )
     return text
 
 
