@@ -192,7 +192,7 @@ bench-upgrade: export PGHA_TESTBED = pgha-bench
 bench-upgrade: .venv/ready  ## measure upgrades with 1 and 10 GB of data, for docs/upgrades.md
 	$(BIN)/python -m tests.bench.upgrade
 
-reference: .venv/ready  ## write the pages of settings, checks, alerts and systems from the code
+reference: .venv/ready  ## write the pages of commands, settings, checks, alerts and systems from the code
 	$(BIN)/python -m pgha.settings.reference
 	$(BIN)/python -m pgha.systems.platforms_page
 	$(BIN)/python -m tests.reference

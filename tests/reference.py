@@ -1,7 +1,9 @@
-"""Write the pages of the alerts, the checks and the tasks from their tables: `make reference`."""
+"""Write the pages of the alerts, checks, tasks and commands from the code: `make reference`."""
 
 import inspect
 import re
+import subprocess
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -41,9 +43,9 @@ and `destroy` then end with an exit status other than 0. `deploy` and `rotate pa
 
 **What leaves a single copy of the data** says so first, and asks at a terminal: `restart`, `reinit` and `switchover`. Scripts get
 the warning, and continue. `reboot` refuses without a terminal if another member is down and the cluster needs this one.
-
-**If sudo needs a password**, every command asks for it once. Without a terminal, set the variable `PGHA_SUDO_PASSWORD`.
 """
+COMMANDS_PAGE = ROOT / "docs" / "commands.md"
+COMMANDS_START, COMMANDS_END = "<!-- commands: written by `make reference` -->\n", "<!-- end -->"
 GROUPS = {"postgresql": "PostgreSQL", "etcd": "etcd"}
 UNITS = {"s": "second", "m": "minute", "h": "hour", "d": "day"}
 
@@ -94,7 +96,17 @@ def tasks_page() -> str:
     return TASKS_PAGE.format(rows="".join(lines))
 
 
+def commands_page() -> str:
+    """Return the page with a list for each heading of `pgha --help`. Its other text stays."""
+    # Importing the commands replaces Python's threads, which pytest-xdist needs.
+    program = [sys.executable, "-m", "tests.command_list"]
+    lists = subprocess.check_output(program, cwd=ROOT, text=True)
+    before, after = COMMANDS_PAGE.read_text().split(COMMANDS_START)
+    return f"{before}{COMMANDS_START}{lists}{after[after.index(COMMANDS_END) :]}"
+
+
 PAGES = {
+    COMMANDS_PAGE: commands_page,
     ROOT / "docs" / "alerts.md": alerts_page,
     ROOT / "docs" / "checks.md": checks_page,
     ROOT / "docs" / "what-can-run-when.md": tasks_page,

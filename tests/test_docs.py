@@ -13,10 +13,11 @@ from operations.checks import CHECKS
 from pgha.deploy import record
 from pgha.settings import reference
 from pgha.systems import platforms_page
+from pgha.tasks import TASKS
 from tests.support.alerts import ALERTS
 from tests.support.clusters import ROOT
 
-FOLDERS = ("chaos", "day2", "facts", "group_data", "operations", "pgha", "templates")
+FOLDERS = ("chaos", "day2", "facts", "group_data", "operations", "pgha", "pgha_cli", "templates")
 PAGES = {
     str(page.relative_to(ROOT)): re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)
     for page in (ROOT / "docs").rglob("*.md")
@@ -70,11 +71,19 @@ def test_the_site_lists_every_page() -> None:
     assert sorted(f"docs/{page}" for page in listed) == sorted(PAGES)
 
 
-def test_the_pages_of_checks_and_alerts_are_current() -> None:
+def test_the_pages_of_commands_checks_and_alerts_are_current() -> None:
     for path, page in tests.reference.PAGES.items():
         assert path.read_text() == page(), "run `make reference`"
     assert PAGES["docs/checks.md"][1:] == ["hosts", *(check.name for check in CHECKS)]
     assert {rule["alert"] for rule in ALERTS} < {*PAGES["docs/alerts.md"]}
+
+
+def test_the_page_of_commands_has_every_task() -> None:
+    page = tests.reference.COMMANDS_PAGE.read_text()
+    entries = re.findall(r"^- \*\*`pgha (.+)", page, re.MULTILINE)
+    words = [re.findall(r"[\w-]+", entry) for entry in entries]
+    for name, *rest in map(str.split, TASKS):
+        assert any(entry[0] == name and {*rest} <= {*entry} for entry in words), (name, rest)
 
 
 def test_the_page_of_settings_is_current() -> None:

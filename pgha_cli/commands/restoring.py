@@ -109,7 +109,7 @@ def restore(
     """Restore the whole cluster to an earlier time, in place. The old data is kept.
 
     It asks for the cluster's name first. TARGET is `latest`, a time with its zone, or what
-    docs/restore.md lists. To undo a restore, it is the time that the restore has printed.
+    `pgha docs restore` lists. To undo a restore, it is the time that the restore has printed.
 
     \b
         pgha restore "2026-03-01 14:29+01:00" --preview

@@ -22,7 +22,7 @@ def site() -> None:
 
 @site.command()
 def switch() -> None:
-    """Change to this site as planned. No write is lost, and the other site follows.
+    """Switch over to this site. No write is lost, and the other site follows.
 
     \b
         pgha -c lyon site switch
@@ -34,7 +34,7 @@ def switch() -> None:
 @click.option("--preview", is_flag=True, help="Only say what would be lost.")
 @options("confirm")
 def promote(preview: bool, confirm: str | None) -> None:
-    """Change to this site because the other one is lost. It says how many writes are lost.
+    """Fail over to this site because the other one is lost. It says how many writes are lost.
 
     \b
         pgha -c lyon site promote

@@ -16,8 +16,8 @@ HEADING = "Upgrade"
 @options("reboot")
 @click.option("--major", metavar="VERSION", help="Upgrade PostgreSQL to this major version.")
 @click.option("--test", is_flag=True, help="With --major: only test it, on a restored copy.")
-@click.option("--keep", is_flag=True, help="Give up the way back from a major upgrade.")
-@click.option("--undo", is_flag=True, help="Return to the version before a major upgrade.")
+@click.option("--keep", is_flag=True, help="Keep a major upgrade, and give up its undo.")
+@click.option("--undo", is_flag=True, help="Undo a major upgrade, and discard all later commits.")
 @EXCLUDE
 @options("max_transaction_seconds", "confirm")
 @YES
