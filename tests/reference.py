@@ -29,19 +29,19 @@ TASKS_PAGE = """# What can run when
 `pgha status` names what is unusual about a cluster, with the command that ends it. *No* means that a command is refused
 before it changes anything. A command can have further conditions, such as a healthy candidate.
 
-| Command | Needs these hosts | Restore | Major upgrade | Way back | Adoption | Removal | Import | Paused | No quorum | No primary |
+| Command | Needs these hosts | Restore | Major upgrade | Old replica | Adoption | Removal | Import | Paused | No quorum | No primary |
 |---|---|---|---|---|---|---|---|---|---|---|
 {rows}
-*Restore* to *Import* are procedures that have begun and are not finished. *Way back* is the replica that keeps the old version
+*Restore* to *Import* are procedures that have begun and are not finished. *Old replica* is the member that keeps the old version
 after a [major upgrade](upgrades.md#3-keep-it-or-go-back). `plan` has the rules of `deploy`.
 
-**The way out is never blocked.** A command that continues an unfinished procedure needs no primary. One that takes it back also
+A command that continues an unfinished procedure needs no primary. One that undoes it also
 runs beside other unfinished ones.
 
 **If a host is down**, a command that does not need it names it, and continues. `status`, `check`, `drift`, `rotate certificates`
 and `destroy` then end with an exit status other than 0. `deploy` and `rotate passwords` continue only with `--exclude`.
 
-**What leaves a single copy of the data** says so first, and asks at a terminal: `restart`, `reinit` and `switchover`. Scripts get
+**`restart`, `reinit` and `switchover` warn** before they leave a single copy of the data, and ask at a terminal. Scripts get
 the warning, and continue. `reboot` refuses without a terminal if another member is down and the cluster needs this one.
 """
 COMMANDS_PAGE = ROOT / "docs" / "commands.md"

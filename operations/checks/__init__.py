@@ -66,7 +66,7 @@ CHECKS = (
     ),
     Check("writes", "haproxy", "each", routing.collect_writes, routing.writes),
     Check(
-        "pooled_writes", "haproxy", "each", routing.collect_pooled_writes, routing.writes,
+        "pooled_writes", "haproxy", "each", routing.collect_pooled_writes, routing.pooled_writes,
         unit="pgbouncer",
     ),
     Check("reads", "haproxy", "each", routing.collect_reads, routing.reads),

@@ -36,11 +36,9 @@ def _collect_writes(node: Node, secrets: Secrets, port: int) -> Facts:
 def writes(
     cluster: Cluster, port: str, members: Sequence[PatroniMember], sessions: Sequence[Session]
 ) -> CheckResult:
-    """The port leads to the primary, which accepts a write.
+    """`haproxy_rw_port` (5000) of each HAProxy host leads to the primary, which accepts a write.
 
-    Each HAProxy host has its own result.
-    Do: See "An HAProxy host is lost" in docs/failover.md, or "The pooled port does not answer" in
-    docs/connecting.md.
+    Do: See "An HAProxy host is lost" in docs/failover.md.
     """
     primary = leader(members)
     problems = [] if primary else ["no primary"]
@@ -60,6 +58,16 @@ def writes(
     return result(evidence, problems, _hint(cluster, port))
 
 
+def pooled_writes(
+    cluster: Cluster, port: str, members: Sequence[PatroniMember], sessions: Sequence[Session]
+) -> CheckResult:
+    """A write succeeds through `pgbouncer_port` (6432) of each HAProxy host.
+
+    Do: See "The pooled port does not answer" in docs/connecting.md.
+    """
+    return writes(cluster, port, members, sessions)
+
+
 def collect_reads(node: Node, secrets: Secrets) -> Facts:
     """Return the servers that answer readers; a replica that is missing gets two more rounds."""
     port, sessions = node.cluster.haproxy.ro_port, list[Session]()
@@ -76,9 +84,8 @@ def collect_reads(node: Node, secrets: Secrets) -> Facts:
 def reads(
     cluster: Cluster, port: str, members: Sequence[PatroniMember], sessions: Sequence[Session]
 ) -> CheckResult:
-    """The port leads to every healthy replica in turn, and no write is accepted.
+    """`haproxy_ro_port` (5001) of each HAProxy host leads to every healthy replica, read-only.
 
-    Each HAProxy host has its own result.
     Do: See "A replica does not stream" in docs/failover.md.
     """
     if len(cluster.promotable_members) == 1:
@@ -111,9 +118,8 @@ def collect_reports(node: Node, secrets: Secrets) -> object:
 
 
 def reports(cluster: Cluster, port: str, sessions: Sequence[Session]) -> CheckResult:
-    """The port leads to a replica for reports.
+    """`haproxy_reports_port` (5002) of each HAProxy host leads to a replica for reports, if any.
 
-    It runs only if there is such a replica. Each HAProxy host has its own result.
     Do: See "A replica does not stream" in docs/failover.md.
     """
     problems = [f"{port} does not answer: {_error(s)}" for s in sessions if not s["address"]]

@@ -26,7 +26,7 @@ def evaluate(
     """No restore, upgrade, import, adoption or removal is unfinished. Otherwise, this check warns.
 
     Do: Run the command in the hint. Until then, some other commands are refused: see
-    docs/what-can-run-when.md.
+    "What can run when" in docs/what-can-run-when.md.
     """
     work = {name: work for name, (work, _) in hosts.items()}
     # The primary's True sorts after the False of the replicas, and replaces it.

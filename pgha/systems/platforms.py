@@ -40,7 +40,7 @@ class Release:
     has_pgbouncer_exporter: bool = True
 
 
-EL = "Rocky Linux, AlmaLinux, RHEL, Oracle Linux; tested on Debian hosts that imitate it only"
+EL = "only emulated on Debian"
 TOO_OLD = "its etcd is too old (3.3), and its `postgresql-common` does not have PGDG's key"
 # By Debian's and Ubuntu's code name, and by the major version of Enterprise Linux.
 RELEASES = {
