@@ -55,7 +55,7 @@ def evaluate(cluster: Cluster, members: Mapping[str, MemberSlots]) -> CheckResul
         some(retained) or "there is no logical replication slot",
         problems,
         'Start the subscriber. If it is connected, see "Replicate changes to other systems" in'
-        ' docs/databases.md; if a slot is lost, see "A replication slot is lost" in'
+        ' docs/cdc.md; if a slot is lost, see "A replication slot is lost" in'
         " docs/troubleshooting.md.",
     )
 

@@ -125,5 +125,5 @@ def _missing(name: str, problem: str) -> ClusterError:
     elif task.may_exclude:
         hint = f"Bring it back, or add --exclude {name} to continue without it."
     else:
-        hint = "Bring it back. If it is lost, replace it: see docs/maintenance.md."
+        hint = "Bring it back. If it is lost, replace it: see docs/hosts.md."
     return ClusterError(f"`{command(task.name)}` needs {name}, but {problem}", hint)

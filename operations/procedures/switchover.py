@@ -261,7 +261,7 @@ def _plan(node: Node, candidate: str | None) -> tuple[PatroniMember, PatroniMemb
     if new not in ready:
         raise NotReady(
             f"{new.name} does not have copies of all replication slots yet",
-            'See "Replicate changes to other systems" in docs/databases.md.',
+            'See "Replicate changes to other systems" in docs/cdc.md.',
         )
     return old, new
 

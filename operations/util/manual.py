@@ -8,6 +8,8 @@ from pgha.errors import ClusterError
 
 FOLDER = PROJECT / "docs"
 IS_INSTALLED = PROJECT.parent.name == "pgha_cli"
+# Where sections of a page are now. Deployed alerts and users' runbooks still name the old page.
+MOVED = {"databases": "cdc", "growing": "hosts", "leaving": "hosts", "maintenance": "hosts"}
 
 
 def pages() -> dict[str, Path]:
@@ -33,6 +35,9 @@ def text(page: str, heading: str = "") -> str:
     content = path.read_text(encoding="utf-8")
     if not wanted:
         return content
+    if path.stem in MOVED:
+        sections = text(MOVED[path.stem])
+        content += sections[sections.index("\n## ") :]
     headings = re.finditer(r"^(##+) (.+)", content, re.MULTILINE)
     matching = [each for each in headings if _letters(wanted) in _letters(each[2])]
     if not matching:

@@ -51,7 +51,7 @@ def _require_groups(
     for name in () if before[0].data.get("pgbackrest_bucket") else repositories:
         raise ClusterError(
             f"cannot remove {name}: it is the repository host",
-            'See "Replace a host, keeping its name and address" in docs/maintenance.md, or'
+            'See "Replace a host, keeping its name and address" in docs/hosts.md, or'
             ' "Move from a repository host" in docs/bucket.md.'
             f" To remove the whole cluster, run {command('destroy')}.",
         )

@@ -229,7 +229,7 @@ def test_a_lost_primary_leaves_and_the_repository_host_joins_etcd(
 ) -> None:
     if folder.primary() != "node3":
         folder.run("pgha switchover node3")
-    remove = printed("leaving", "pgha remove node3").strip()
+    remove = printed("hosts", "pgha remove node3").strip()
     assert "`etcd = etcd + pgbackrest`" in folder.refused(remove)
     listed = f"{folder.inventory.read_text()}etcd = etcd + pgbackrest\n"
     folder.inventory.write_text(listed)

@@ -24,3 +24,11 @@ def test_a_section_is_found_by_its_words_or_its_link() -> None:
 def test_what_the_manual_lacks_is_refused(page: str) -> None:
     with pytest.raises(ClusterError, match="has no"):
         manual.text(page)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "heading"),
+    [("databases", "cdc", "replicate changes"), ("leaving", "hosts", "remove a lost host")],
+)
+def test_a_moved_section_is_found_on_its_old_page(old: str, new: str, heading: str) -> None:
+    assert manual.text(old, heading) == manual.text(new, heading)

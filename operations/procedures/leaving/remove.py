@@ -186,7 +186,7 @@ def _result(departure: Departure, file: str, is_edited: bool) -> list[str]:
     if not departure.is_reachable:
         lines.append(
             "  It was unreachable, and still has its data and the passwords."
-            ' See "Remove a lost host" in docs/leaving.md.'
+            ' See "Remove a lost host" in docs/hosts.md.'
         )
     return lines
 
