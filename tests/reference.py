@@ -22,7 +22,7 @@ The [monitoring host](monitoring.md#monitor-the-cluster) evaluates these {count}
 CHECKS_INTRODUCTION = """# Health checks
 
 `pgha check` runs these checks, and prints a hint for each one that does not pass. A check is
-`skipped` if it does not apply, and fails if the hosts that it needs are down.
+`skipped` or left out if it does not apply, and fails if the hosts that it needs are down.
 """
 TASKS_PAGE = """# What can run when
 

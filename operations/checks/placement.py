@@ -23,7 +23,7 @@ def collect_zone(node: Node, _: Secrets) -> object:
 def zone(cluster: Cluster, members: Sequence[PatroniMember]) -> CheckResult:
     """The primary is in `cluster_primary_zone`.
 
-    It runs only with this setting, and only warns.
+    It only warns.
     Do: Run `pgha switchover`.
     """
     primary, wanted = leader(members), cluster.general.primary_zone
@@ -50,7 +50,6 @@ def collect_delay(node: Node, _: Secrets) -> object:
 def delay(_: Cluster, replicas: Mapping[str, tuple[int, bool]]) -> CheckResult | None:
     """Each delayed replica replays WAL at most 15 minutes after its delay.
 
-    It runs only if there is such a replica.
     Do: Repair the archive, or re-create the replica with `pgha reinit`.
     """
     if not replicas:
@@ -74,7 +73,7 @@ def collect_wal_disk(node: Node, _: Secrets) -> object:
 def wal_disk(cluster: Cluster, members: Mapping[str, Mounts]) -> CheckResult | None:
     """The WAL of each member is on the disk of `postgresql_wal_dir`, apart from its data.
 
-    It runs only with this setting, and only warns.
+    It only warns.
     Do: See "Disks" in docs/layout.md.
     """
     if not members:

@@ -122,7 +122,6 @@ def collect_tablespaces(node: Node, _: Secrets) -> object:
 def tablespaces(_: Cluster, lacking: Mapping[str, Sequence[str]]) -> CheckResult:
     """Every member has the directories of all tablespaces. Without one, PostgreSQL stops there.
 
-    It runs only if there are tablespaces.
     Do: See "A tablespace has no directory on a replica" in docs/troubleshooting.md.
     """
     return result(

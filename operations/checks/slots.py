@@ -24,8 +24,7 @@ def collect(node: Node, _: Secrets) -> object:
 def evaluate(cluster: Cluster, members: Mapping[str, MemberSlots]) -> CheckResult | None:
     """Every slot exists, is copied to all replicas, and retains little WAL.
 
-    A logical slot may retain half of `postgresql_max_slot_wal_keep_mib`. It runs only if there are
-    such slots.
+    A logical slot may retain half of `postgresql_max_slot_wal_keep_mib`.
     Do: Start the subscriber, or see "A replication slot is lost" in docs/troubleshooting.md.
     """
     primary = next((member for member in members.values() if not member["in_recovery"]), None)

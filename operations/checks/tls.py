@@ -141,7 +141,7 @@ def collect_company(node: Node, _: Secrets) -> object:
 def company_certificate(_: Cluster, hosts: Mapping[str, Sequence[str]]) -> CheckResult | None:
     """PostgreSQL and PgBouncer present the certificate in `tls_certificate_file`.
 
-    It runs only with this setting, and warns 30 days before a certificate of the chain expires.
+    It warns 30 days before a certificate of the chain expires.
     Do: See "Your company's certificate" in docs/layout.md.
     """
     try:
