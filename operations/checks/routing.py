@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from facts.network import InterfaceOf, Session
-from operations.checks.patroni import answering_members, healthy_replicas, read_views
+from operations.checks.patroni import answering_members, healthy_replicas, read_views, way_back_on
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.haproxy import connect
 from operations.util.reading import read
@@ -68,11 +68,13 @@ def pooled_writes(
     return writes(cluster, port, members, sessions)
 
 
-def collect_reads(node: Node, secrets: Secrets) -> Facts:
+def collect_reads(node: Node, secrets: Secrets) -> tuple[object, ...]:
     """Return the servers that answer readers; a replica that is missing gets two more rounds."""
     port, sessions = node.cluster.haproxy.ro_port, list[Session]()
     for _ in range(ROUNDS_OF_READS):
         members = answering_members(node.cluster, read_views(node.cluster))
+        if not healthy_replicas(members) and _has_only_way_back(node):
+            return node.name, members, sessions, True
         times = 2 * len(healthy_replicas(members)) or 1
         sessions += connect(node, secrets, node.host.address, port, times)
         answer = f"{node.name}:{port}", members, sessions
@@ -81,15 +83,24 @@ def collect_reads(node: Node, secrets: Secrets) -> Facts:
     return answer
 
 
+def _has_only_way_back(node: Node) -> bool:
+    """Return whether a major upgrade has stopped the only replica. The check `patroni` says so."""
+    names = [member.name for member in node.cluster.promotable_members]
+    return len(names) == 2 and any(way_back_on(node, name) for name in names)
+
+
 def reads(
-    cluster: Cluster, port: str, members: Sequence[PatroniMember], sessions: Sequence[Session]
-) -> CheckResult:
+    cluster: Cluster, port: str, members: Sequence[PatroniMember], sessions: Sequence[Session],
+    has_only_way_back: bool = False,
+) -> CheckResult:  # fmt: skip
     """`haproxy_ro_port` (5001) of each HAProxy host leads to every healthy replica, read-only.
 
     Do: See "A replica does not stream" in docs/failover.md.
     """
     if len(cluster.promotable_members) == 1:
         return CheckResult("skipped", "a single database host has no replica")
+    if has_only_way_back:
+        return CheckResult("skipped", "the only replica keeps the old major version")
     replicas = healthy_replicas(members)
     problems = [] if replicas else ["no replica is streaming"]
     allows_primary = not replicas and cluster.haproxy.ro_fallback == "primary"

@@ -58,8 +58,7 @@ def test_a_major_upgrade() -> None:
     for database in ("postgres", "template1", "app"):
         PARIS.query(f"\\c {database}\n{WITHOUT_ATTVER}")
     assert ": passed" in PARIS.run(f"pgha upgrade --major {version} --test")
-    # The only replica keeps the way back, so the health checks pass only after --keep.
-    PARIS.shell(f"pgha upgrade --major {version} --confirm paris")
+    PARIS.run(f"pgha upgrade --major {version} --confirm paris")
     PARIS.set(f"postgresql_version = {version}")
     PARIS.run("pgha upgrade --keep -y")
     assert PARIS.query("SHOW server_version").startswith(str(version))
