@@ -149,7 +149,9 @@ def test_an_outage_with_the_loss_of_the_primary_leaves_no_gap(store: Store) -> N
         bed.wait_until(
             "the alert", lambda: forecast.search(bed.on("node3", alerts)), deadlines.ALERT
         )
-        bed.wait_until("the end of the outage", lambda: time.monotonic() > end, OUTAGE_SECONDS + 1)
+        while time.monotonic() < end:
+            SHOP.query("INSERT INTO notes (note) SELECT 'still writing' FROM pg_sleep(20)")
+        print(f"{backlog(SHOP.leader())} segments have waited for the store")
     SHOP.wait_archived(*others)
     assert "no gap in" in SHOP.refused("pgha check")  # without anything of the lost primary
     assert "restored in" in SHOP.run("pgha test-backup")
@@ -209,11 +211,7 @@ def test_of_two_clusters_with_one_name_only_one_writes(store: Store) -> None:
     assert twin.last_note() == "last words"
     SHOP.power("start")
     # Its replicas may not stream: they find the timelines of the twin in the archive.
-    bed.wait_until(
-        "the old primary",
-        lambda: ("leader", "running") in SHOP.members().values(),
-        deadlines.REJOIN,
-    )
+    bed.wait_until("the old primary", lambda: "primary" in SHOP.running_roles(), deadlines.REJOIN)
     SHOP.query("CHECKPOINT; SELECT pg_switch_wal()")
     assert "has taken over the backups" in SHOP.refused("pgha backup")
     destroy = "pgha destroy --delete-backups --confirm 'shop and its backups'"

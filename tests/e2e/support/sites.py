@@ -73,7 +73,16 @@ class Site(Folder):
         members = self.members().values()
         states = [state for own, state in members if own != "leader"]
         is_complete = len(members) == len(self.nodes) and {*states} <= {"streaming"}
-        return is_complete and role in [own for own, _ in members]
+        if not is_complete or role not in [own for own, _ in members]:
+            return False
+        roles = self.running_roles()
+        return len(roles) == len(self.nodes) and (role != "leader" or "primary" in roles)
+
+    def running_roles(self) -> list[str]:
+        """Query PostgreSQL. After a power failure, etcd and /primary still show the old states."""
+        request = f"{bed.CURL} --fail https://%s:8008/health"
+        answers = (bed.on(n, request % bed.HOSTS[n].address, check=False) for n in self.nodes)
+        return [json.loads(answer)["role"] for answer in answers if answer]
 
     def wait_writing(self) -> None:
         bed.wait_until(f"{self.name} to write", lambda: self.is_in_role("leader"), deadlines.REJOIN)
