@@ -9,7 +9,7 @@ from tests.e2e.support.buckets import BucketCluster, backlog
 from tests.e2e.support.stores import ADDRESS, MINIO
 
 SHOP = BucketCluster("shop", ["node1", "node2", "node3"])
-SCALE, ROUNDS, PGBENCH_SECONDS, DELAY_MS = 100, 3, 60, 50
+SCALE, ROUNDS, PGBENCH_SECONDS, DELAY_MS = 100, 4, 60, 50
 COPY = "/data/pgha-restore-test/bench"
 AS_POSTGRES = "cd / && runuser -u postgres --"
 EMPTY = f"rm -rf {COPY} && {AS_POSTGRES} mkdir -m 700 {COPY}"
@@ -32,6 +32,15 @@ def seconds(node: str, command: str) -> float:
     began = time.monotonic()
     bed.on(node, command, timeout=deadlines.INSTALL)
     return time.monotonic() - began
+
+
+def medians(node: str, commands: tuple[str, str]) -> list[float]:
+    """Time both commands in alternating order: the first one also fills the caches."""
+    times: dict[str, list[float]] = {command: [] for command in commands}
+    for number in range(ROUNDS):
+        for command in reversed(commands) if number % 2 else commands:
+            times[command].append(seconds(node, command))
+    return [median(values) for values in times.values()]
 
 
 def archive_under_load(primary: str, pgbench: str) -> None:
@@ -57,8 +66,7 @@ def main() -> None:
     bed.on(primary, f"{AS_POSTGRES} {pgbench} -qi -s {SCALE}", timeout=deadlines.INSTALL)
     SHOP.wait_archived()
     for name, commands in COMMANDS.items():
-        rounds = [[seconds(replica, command) for command in commands] for _ in range(ROUNDS)]
-        own, by_hand = map(median, zip(*rounds, strict=True))
+        own, by_hand = medians(replica, commands)
         print(f"{name}: {own:.1f} s, by hand {by_hand:.1f} s, ratio {own / by_hand:.2f}")
     bed.on(replica, f"rm -rf {COPY}")
     archive_under_load(primary, pgbench)
