@@ -5,7 +5,17 @@ from dataclasses import replace
 from chaos import disks
 from chaos.choose import active_haproxy, etcd_leader, primary, replica
 from chaos.fault import Chooser, Fault
-from chaos.steps import PATRONI, POSTMASTER, THAW, forget_replacements, freeze, send_signal, stop
+from chaos.steps import (
+    PATRONI,
+    POSTMASTER,
+    THAW,
+    forget_replacements,
+    freeze,
+    in_order,
+    place_etcd_leader,
+    send_signal,
+    stop,
+)
 from pgha.procedures.why.causes import Cause
 
 # Longer than it takes to notice a frozen service, and to replace a primary that hangs.
@@ -48,6 +58,12 @@ FAULTS = (
         Cause.POSTGRES_HUNG,
     ),
     _replacing(_HANGS, Cause.DISK_HUNG),
+    replace(
+        _replacing(_HANGS, Cause.DISK_HUNG), name="primary-and-etcd-disks-hang",
+        description="the primary's disk hangs, and that of etcd's leader on the same host",
+        inject=in_order(disks.ETCD.faults()["hangs"], _HANGS.inject),
+        prepare=in_order(forget_replacements, place_etcd_leader(on_host=True)),
+    ),
     _replacing(_FAILS, Cause.DISK_FAILED),
     _replacing(_FULL, Cause.NO_SPACE, Cause.DISK_FULL),
     Fault(

@@ -217,7 +217,7 @@ def costs(cluster: Cluster, planned: Sequence[HostStep]) -> list[str]:
 def _costs(cluster: Cluster, step: HostStep) -> Iterator[str]:
     host, members = cluster.host(step.host), len(cluster.promotable_members)
     if step.switches_over:
-        yield ("switches over from {}: no writes for 5 s; pooled clients wait, other sessions end")
+        yield "switches over from {}: pooled clients wait some seconds, other sessions end"
     if step.reboots:
         yield "reboots {}"
     if host.is_postgres and step.stops("patroni"):
