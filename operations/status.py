@@ -218,7 +218,9 @@ def _members(
         if state_ == "unreachable" and name in kept:
             role, state_ = "Way Back", "stopped"
         elif name in connection.hanging():
-            state_ = "hanging"
+            # Its Patroni cannot stop PostgreSQL, and so still reports the old role.
+            is_replaced = role == "Leader" and sum(each.is_leader for each in reported) > 1
+            role, state_ = "Old Leader" if is_replaced else role, "hanging"
         rows.append((name, cluster.host(name).address, role, state_, timeline, lag))
     zones = ["Zone", *(member.zone for member in cluster.postgres_members)]
     with_zones = [(*row, zone) for row, zone in zip(rows, zones, strict=True)]

@@ -58,6 +58,13 @@ def test_status_says_why_no_member_is_promoted(capsys: pytest.CaptureFixture[str
     assert "\n\nWarning: no member is promoted: the last commit may be only on node2\n" in screen
 
 
+@pytest.mark.parametrize(("other", "role"), [("streaming", "Leader"), ("leader", "Old Leader")])
+def test_a_hanging_primary_is_no_second_leader(capsys, monkeypatch, other: str, role: str) -> None:
+    monkeypatch.setattr("operations.util.connection.hanging", lambda: {"node2": "its disk hangs"})
+    screen = printed(capsys, facts={"PatroniStatus": {"node1": other, "node2": "leader"}})
+    assert f"10.0.0.12 {role} hanging" in " ".join(screen.split())
+
+
 def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:
     facts = {"PatroniStatus": None, "GateState": None}
     assert "node1   10.0.0.11        unknown" in printed(capsys, facts=facts)
