@@ -124,7 +124,7 @@ test-shapes: .venv/ready  ## test dedicated replicas, zones, disks, certificates
 test-faults: export PGHA_FAULTS = every
 test-faults: export PGHA_ONLY = $(FAULTS)
 test-faults: export PGHA_TESTBED = pgha-test
-test-faults: .venv/ready  ## inject every fault twice under load, or some: FAULTS="a b" (45 minutes)
+test-faults: .venv/ready  ## inject every fault twice under load, or some: FAULTS="a b" (over an hour)
 	$(call on_containers,-m e2e tests/e2e/test_faults.py)
 
 test-random: export PGHA_SEED = $(SEED)

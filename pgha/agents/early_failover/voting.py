@@ -66,7 +66,7 @@ class Voting:
         elif keys.primary == voter.name:
             self._beat(keys)
         elif not keys.leader and keys.primary in self.hanging and self._primary.address:
-            # Patroni elects nobody while the REST API of a member still reports a primary.
+            # Patroni holds no election while the REST API of a member still reports a primary.
             self._prober.give_up(self._primary.address)
         return self._state(keys, voter)
 
