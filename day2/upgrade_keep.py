@@ -1,4 +1,4 @@
-"""Give up the way back from a major upgrade: its member becomes a replica of the new version.
+"""Make a major upgrade final: the member with the old data becomes a replica of the new version.
 
     pyinfra inventory.py day2/upgrade_keep.py -y
 

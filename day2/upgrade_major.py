@@ -1,4 +1,4 @@
-"""Upgrade PostgreSQL to another major version, in place. One replica stays as the way back.
+"""Upgrade PostgreSQL to another major version, in place. One replica keeps the old data.
 
     pyinfra inventory.py day2/upgrade_major.py --dry --data major=19
     pyinfra inventory.py day2/upgrade_major.py -y --data major=19 --data confirm=<cluster name>

@@ -95,7 +95,7 @@ def of_upgrade(name: str, progress: UpgradeState) -> Finding | None:
     if progress.state == "finished":
         return Finding(
             State.WAY_BACK,
-            f"{name} is stopped, and keeps PostgreSQL {plan.old} as the way back from the upgrade",
+            f"{name} is stopped, and keeps PostgreSQL {plan.old} for an undo of the upgrade",
             f"Give that up with `{command('upgrade --keep')}`, or return with `{undo}`."
             f" Until then, deploys need --exclude {name}.",
             name,

@@ -57,7 +57,7 @@ CONDITIONS = {
     "healthy": Condition(),
     "restore": Condition("a restore to latest is unfinished", RESTORE, RESTORING),
     "upgrade": Condition("the upgrade to PostgreSQL 19 is not finished", UPGRADE, UPGRADING),
-    "way back": Condition("keeps PostgreSQL 18 as the way back", WAY_BACK, UPGRADED),
+    "way back": Condition("keeps PostgreSQL 18 for an undo", WAY_BACK, UPGRADED),
     "adoption": Condition("the adoption of @fake/node2 is unfinished", ADOPTION, ADOPTING),
     "removal": Condition("the removal of node4 is unfinished", REMOVAL, {"leaving": ["node4"]}),
     "import": Condition("the import of shop is open", IMPORT, {"imports": ["shop"]}),

@@ -76,7 +76,7 @@ def upgrade(member: Member) -> None:
         return bool((replayed or 0) > (high << 32) + low)
 
     if given.keeper and not member.wait(has_replayed, REPLAY_SECONDS):
-        raise Failure(f"{given.keeper} has not replayed all commits, so there would be no way back")
+        raise Failure(f"{given.keeper} has not replayed all commits, so an undo would lose some")
     member.enter("upgraded")
 
 

@@ -68,7 +68,7 @@ def plan_upgrade(node: Node) -> MajorPlan:
         new = target_version(node)
         if plan:
             raise ClusterError(
-                f"the upgrade to PostgreSQL {plan.new} still has its way back",
+                f"the upgrade to PostgreSQL {plan.new} can still be undone",
                 f"Run {command('upgrade --keep')} first.",
             )
         _require_deployed(node)
@@ -119,14 +119,14 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
     plan = MajorPlan(old, new, primary, choose_keeper(cluster, primary), system, began)
     followers = [m.name for m in cluster.promotable_members if m.name not in (primary, plan.keeper)]
     seconds = round((report.seconds or 0) + OTHER_SECONDS)
-    way_back = f"{plan.keeper} stays stopped on {old}" if plan.keeper else "only from a backup"
+    undo = f"{plan.keeper} stays stopped on {old}; an undo discards all later commits"
     rows = [
         ("tested", f"{report.old} to {report.new}, on {report.finished:%Y-%m-%d}"),
         ("writes stop", f"for about {seconds} s; pooled clients wait, and other sessions end"),
         ("primary", f"{primary}, upgraded in place"),
         ("replicas", ", ".join(followers) or "none, so there is no failover until you keep it"),
         *(("re-created", f"{m.name}, a delayed replica") for m in cluster.hosts if m.delay_seconds),
-        ("way back", way_back),
+        ("undo", undo if plan.keeper else "only from a backup"),
     ]
     lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]
     require_confirmation(cluster.general.name, lines)
@@ -176,7 +176,7 @@ def plan_keep(node: Node) -> MajorPlan:
     primary = leader(readiness.read_members(node.cluster))
     if primary is None or members[primary.name].version != plan.new:
         raise ClusterError(
-            f"cannot give up the way back: no primary runs PostgreSQL {plan.new}",
+            f"cannot keep the upgrade: no primary runs PostgreSQL {plan.new}",
             f"Run {command('check')} to see why.",
         )
     run.echo(f"\n{plan.keeper} loses its data of PostgreSQL {plan.old}, and becomes a replica.\n")
@@ -199,7 +199,7 @@ def plan_undo(node: Node) -> MajorPlan:
     first = members.get(plan.keeper or plan.primary, UpgradeState())
     if first.version != plan.old or (not plan.keeper and first.state in COMMITTED):
         raise ClusterError(
-            f"no member of this run has the data of PostgreSQL {plan.old} as the way back",
+            f"no member of this run has the data of PostgreSQL {plan.old} for an undo",
             'See "Restore a backup from before the upgrade" in docs/upgrades.md.',
         )
     title = f"Return of {node.cluster.general.name} to PostgreSQL {plan.old}"
