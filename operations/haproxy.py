@@ -20,7 +20,10 @@ from pgha.tasks import command
 from pgha.tls import CA_FILE, ServiceIdentity
 
 UNIT = "haproxy.service"
-CONFIG, LOST_PRIMARY = "/etc/haproxy/haproxy.cfg", "/etc/haproxy/pgha-lost-primary.lua"
+CONFIG = "/etc/haproxy/haproxy.cfg"
+LOST_PRIMARY = "/etc/haproxy/pgha-lost-primary.lua"
+FIRST_CHECKS = "/etc/haproxy/pgha-first-checks.lua"
+SCRIPTS = (LOST_PRIMARY, FIRST_CHECKS)
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/pgha.conf"
 LOG = "/var/lib/haproxy/dev/log"
 # Older versions reject the keywords of these features.
@@ -53,7 +56,7 @@ def configure(node: Node) -> Commands:
         supports=supports,
         metrics_port=PORTS["haproxy"],
         exporter=ServiceIdentity("prometheus", node.name),
-        lost_primary=LOST_PRIMARY,
+        scripts=SCRIPTS,
         twins=node.cluster.vrrp_peers(node.host),
         **timing,
     )
@@ -63,6 +66,7 @@ def configure(node: Node) -> Commands:
     drop_in = files.render("haproxy/service.conf.j2", has_selinux=has_selinux)
     desired = [
         File(LOST_PRIMARY, files.render("haproxy/lost-primary.lua.j2", **timing)),
+        File(FIRST_CHECKS, files.render("haproxy/first-checks.lua.j2", **timing)),
         File(CONFIG, content, check="haproxy -c -f {}"),
         File(DROP_IN, drop_in),
     ]
@@ -70,7 +74,7 @@ def configure(node: Node) -> Commands:
         desired.insert(0, File(LOG, "The system's log is mounted here.\n", "haproxy", "haproxy"))
     # A reload starts new workers, which also read the CA file again.
     trusted = unique((CA_FILE, node.cluster.server_ca_file))
-    yield from services.apply(UNIT, desired, [DROP_IN], reload_for=[LOST_PRIMARY, CONFIG, *trusted])
+    yield from services.apply(UNIT, desired, [DROP_IN], reload_for=[*SCRIPTS, CONFIG, *trusted])
 
 
 @operation("Wait for HAProxy's health checks")

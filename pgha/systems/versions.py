@@ -85,7 +85,7 @@ class Feature(Enum):
     METRICS = Program.HAPROXY, ("2.4",), "HAProxy exports no metrics"
     INIT_STATE = (
         Program.HAPROXY, ("3.1",),
-        "in the first second after a reload, reads may reach a member that was not checked yet",
+        "if Patroni hangs on the primary during a reload, writes may briefly reach a replica",
     )  # fmt: skip
     TRANSACTION_IDS = (
         Program.POSTGRES_EXPORTER, ("0.14",),

@@ -132,6 +132,19 @@ def test_haproxy_routes_correctly_right_after_its_start(cluster: None) -> None:
                 assert answer[1], "a connection for reads reached the primary"
 
 
+def test_reads_reach_only_replicas_during_a_reload(cluster: None) -> None:
+    expected = {(node, True) for node in replicas()}
+    with ThreadPoolExecutor(60) as pool:
+        reload = pool.submit(bed.on, "haproxy", "systemctl reload haproxy")
+        sessions = []
+        while not reload.done():
+            sessions.append(pool.submit(server, bed.RO))
+            time.sleep(0.1)
+        reload.result()
+        sessions += [pool.submit(server, bed.RO) for _ in range(6)]
+    assert {session.result() for session in sessions} == expected
+
+
 def test_no_write_reaches_a_replica_if_patroni_hangs_when_haproxy_starts(cluster: None) -> None:
     # HAProxy checks the members in the order of the inventory. The primary has to fail first.
     if bed.primary() != "node1":

@@ -435,6 +435,8 @@ def test_haproxy_checks_each_members_role(platform: str) -> None:
     assert config["frontend ro"] == [
         "bind :5001 maxconn 4000",
         "bind 127.0.0.1:5001",
+        "tcp-request inspect-delay 4000ms",
+        "tcp-request content lua.wait_for_first_checks",
         "use_backend ro_primary if { nbsrv(ro_replicas) eq 0 }",
         "default_backend ro_replicas",
     ]

@@ -60,7 +60,7 @@ def of(node: Node) -> dict[str, Traces]:
             (keepalived.DROP_IN, pgbouncer.DROP_IN, haproxy.DROP_IN, keepalived.CONFIG,
              pgbouncer.CONFIG, haproxy.CONFIG, f"{UNITS}/{pgbouncer.PAUSE_UNIT}",
              pgbouncer.PAUSE_SCRIPT),
-            (f"{DIRECTORY}/pgbouncer", haproxy.LOST_PRIMARY, "/run/haproxy-admin.sock"),
+            (f"{DIRECTORY}/pgbouncer", *haproxy.SCRIPTS, "/run/haproxy-admin.sock"),
         ),
         "pgbackrest": Traces(
             (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*",
