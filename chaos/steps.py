@@ -218,7 +218,7 @@ def set_early_failover(is_on: bool) -> Step:
 
 def forget_replacements(target: Target, _: Sequence[str]) -> None:
     """Lift the limit on how often a primary that hangs is replaced."""
-    key = f"{target.cluster.patroni.namespace}{target.cluster.general.name}/{REPLACEMENTS}"
+    key = target.cluster.key_prefix + REPLACEMENTS
     target.control.shell(target.names("etcd")[0], f"{ETCDCTL} del {key}")
 
 

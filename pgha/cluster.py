@@ -226,6 +226,11 @@ class Cluster(Settings):
     def etcd_endpoints(self) -> str:
         return ",".join(self.etcd_client_url(host) for host in self.etcd_members)
 
+    @property
+    def key_prefix(self) -> str:
+        """Return what the cluster's keys in etcd begin with."""
+        return f"{self.patroni.namespace}{self.general.name}/"
+
     def rest_url(self, host: Host) -> str:
         return f"https://{host.address}:{self.patroni.rest_port}"
 

@@ -164,7 +164,7 @@ def desired_files(node: Node, secrets: Secrets, has_gate: bool) -> list[File | D
     + has_gate: the service of `early_failover` is installed
     """
     cluster = node.cluster
-    key = f"{cluster.patroni.namespace}{cluster.general.name}/leader"
+    key = f"{cluster.key_prefix}leader"
     wait_new_leader = files.render("patroni/pgha-wait-new-leader.j2", etcdctl=ETCDCTL, key=key)
     return [
         Directory(cluster.postgresql.data_dir, "postgres", "postgres", "700"),

@@ -142,7 +142,7 @@ def _refuse_former_state(cluster: Cluster) -> None:
 
     Patroni would wait forever for a member with that data.
     """
-    key = f"{cluster.patroni.namespace}{cluster.general.name}/"
+    key = cluster.key_prefix
     for member in cluster.etcd_members:
         try:
             former = read(

@@ -27,10 +27,10 @@ PROMOTION_SECONDS = 120.0
 # With its lease, the old primary's Patroni could take the lock for its own.
 MOVE_LOCK = """
 lease() {{ printf %x "$({etcdctl} get -w fields "$1" | sed -n 's/^"Lease" : //p')"; }}
-old=$(lease {keys}/leader) new=$(lease {keys}/members/{new})
+old=$(lease {keys}leader) new=$(lease {keys}members/{new})
 [ "$new" != 0 ] || {{ echo 'could not find {new} in etcd' >&2; exit 1; }}
-if printf '%s\\n' 'value("{keys}/leader") = "{old}"' '' "put --lease=$new {keys}/leader {new}" \\
-    'del {keys}/failover' '' '' | {etcdctl} txn | grep -q SUCCESS
+if printf '%s\\n' 'value("{keys}leader") = "{old}"' '' "put --lease=$new {keys}leader {new}" \\
+    'del {keys}failover' '' '' | {etcdctl} txn | grep -q SUCCESS
 then
     echo 'moved the leader lock of {old} on request' | systemd-cat -t pgha-early-failover
     {etcdctl} lease revoke "$old" || true
@@ -57,7 +57,7 @@ def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
 @operation("Give the leader lock to the candidate")
 def move_lock(node: Node, old: str, new: str) -> Commands:
     """Move the lock, unless a failover has been faster."""
-    keys = f"{node.cluster.patroni.namespace}{node.cluster.general.name}"
+    keys = node.cluster.key_prefix
     etcdctl = f"{ETCDCTL} --endpoints {node.cluster.etcd_client_url(node.host)}"
     yield StringCommand(MOVE_LOCK.format(etcdctl=etcdctl, keys=keys, old=old, new=new))
 

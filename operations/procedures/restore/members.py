@@ -71,7 +71,7 @@ def clear_dcs(node: Node, plan: RestorePlan) -> Commands:
     # A database with another system identifier can only start without the old one. No other member
     # can create a new cluster meanwhile, since Patroni is stopped on all of them.
     keys = [*KEYS, "initialize"] if plan.is_other_database else KEYS
-    scope = f"{cluster.patroni.namespace}{cluster.general.name}/"
+    scope = cluster.key_prefix
     delete = StringCommand(auth.etcdctl(cluster), 'del "$@"')
     yield StringCommand(
         # An etcd member may answer without being connected to the others.

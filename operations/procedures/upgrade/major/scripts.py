@@ -36,11 +36,6 @@ def new_data(cluster: Cluster) -> str:
     return f"{cluster.postgresql.data_dir}.upgrade-new"
 
 
-def scope(cluster: Cluster) -> str:
-    """Return the prefix of Patroni's keys in etcd."""
-    return f"{cluster.patroni.namespace}{cluster.general.name}/"
-
-
 def programs(old: Node, new: int) -> dict[str, str]:
     """Return the paths of programs that all scripts need."""
     return {

@@ -80,7 +80,7 @@ def reset_dcs(node: Node, plan: MajorPlan) -> Commands:
 
     The identifier comes first: from then on, no upgraded member can run, wherever it is.
     """
-    cluster, scope = node.cluster, scripts.scope(node.cluster)
+    cluster, scope = node.cluster, node.cluster.key_prefix
     system = read(EtcdValue, fresh=True, endpoints=cluster.etcd_endpoints, key=f"{scope}initialize")
     if state.is_executing and not system:
         raise ClusterError(
