@@ -12,14 +12,21 @@ from chaos.steps import (
     forget_replacements,
     freeze,
     in_order,
+    patronictl,
     place_etcd_leader,
     send_signal,
+    shell,
     stop,
 )
 from pgha.procedures.why.causes import Cause
 
 # Longer than it takes to notice a frozen service, and to replace a primary that hangs.
 NOTICED, REPLACED = 12.0, 25.0
+# The postmaster waits for the frozen process, and Patroni for the postmaster.
+FREEZE_WRITER = shell("pkill -STOP -f '^postgres: .*background writer'")
+RESTART_WITHOUT_END = in_order(
+    FREEZE_WRITER, patronictl("restart {cluster} {host} --force >/dev/null 2>&1 &")
+)
 WORDS = {"hangs": "hangs", "fails": "returns errors", "full": "is full"}
 
 
@@ -56,6 +63,20 @@ FAULTS = (
             primary, send_signal("STOP", POSTMASTER), THAW, reconnects=True,
         ),
         Cause.POSTGRES_HUNG,
+    ),
+    _replacing(
+        Fault(
+            "shutdown-hangs", "a frozen process keeps a restart of the primary from ending",
+            primary, RESTART_WITHOUT_END, THAW,
+        ),
+        Cause.SHUTDOWN_HUNG,
+    ),
+    _replacing(
+        Fault(
+            "shutdown-waits", "the primary refuses logins until its sessions end (SIGTERM)",
+            primary, send_signal("TERM", POSTMASTER), reconnects=True,
+        ),
+        Cause.SHUTDOWN_HUNG,
     ),
     _replacing(_HANGS, Cause.DISK_HUNG),
     replace(

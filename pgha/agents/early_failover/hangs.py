@@ -20,6 +20,7 @@ class Cause(Enum):
     DISK_FULL = "its disk is full"
     POSTMASTER_HANGS = "its PostgreSQL answers no new connection"
     COMMIT_HANGS = "its PostgreSQL does not complete a commit"
+    SHUTDOWN_HANGS = "its PostgreSQL does not complete a shutdown"
     SILENT = "it answers neither a login nor a commit"
 
 

@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from .gate import Position
 
@@ -21,6 +22,8 @@ from .gate import Position
 PAGE_HEADER = struct.Struct("=HHIQ")
 SEGMENT = re.compile(r"[0-9A-F]{24}")
 END = re.compile(r"WAL statistics between \S+ and (\w+)/(\w+):")
+# The titles of processes. That of a client's session has its address and port.
+SESSION, WAL_SENDER = rb"^(?!.* walsender ).*(\[local\]|\(\d+\))", rb" walsender "
 SENDER = "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'"
 COMMAND_SECONDS = 20
 # This flushes a record of WAL. It needs no table, and does not wait for a replica.
@@ -31,6 +34,19 @@ QUIET = (
     "-c log_statement=none -c log_duration=off -c log_min_duration_statement=-1"
     " -c pgaudit.log=none -c pg_stat_statements.track=none"
 )
+
+
+class Shutdown(NamedTuple):
+    """How far a shutdown has come.
+
+    + has_checkpoint: only the archive and the replicas remain to be served
+    + written: bytes that the checkpointer has written; 0 while sessions keep it from the last ones
+    + waits_for_disk: the checkpointer does, such as in a long fsync
+    """
+
+    has_checkpoint: bool = False
+    written: int = 0
+    waits_for_disk: bool = False
 
 
 @dataclass(frozen=True)
@@ -77,11 +93,34 @@ class Postgres:
         if status != "stopping":
             return not pid
         backlog = (self.data_dir / "pg_wal/archive_status").glob("*.ready")
-        return not _children(pid, b" walsender ") and len([*backlog]) <= 2
+        return not _children(pid, WAL_SENDER) and len([*backlog]) <= 2
 
     def _has_last_checkpoint(self) -> bool:
+        return self._cluster_state() == "shut down"
+
+    def _cluster_state(self) -> str:
         control = self._run("pg_controldata", self.data_dir)
-        return bool(re.search(r"cluster state: +shut down$", control, re.MULTILINE))
+        return "".join(re.findall(r"cluster state: +(.+)", control))
+
+    def shutdown(self) -> Shutdown | None:
+        """Return the state of its shutdown, or None if there is none."""
+        pid, status = self._postmaster()
+        if status != "stopping":
+            return None
+        if self._cluster_state() in ("shut down", "shut down in recovery"):
+            return Shutdown(has_checkpoint=True)
+        checkpointers = _children(pid, b" checkpointer ")
+        if not checkpointers or _children(pid, SESSION):
+            return Shutdown()
+        process = Path(f"/proc/{checkpointers[0]}")
+        (written,) = re.findall(r"wchar: (\d+)", (process / "io").read_text())
+        return Shutdown(False, int(written), "State:\tD" in (process / "status").read_text())
+
+    def abort_shutdown(self) -> None:
+        """Make a shutdown immediate. The postmaster kills the processes that do not end."""
+        pid, status = self._postmaster()
+        if status == "stopping":
+            os.kill(pid, signal.SIGQUIT)
 
     def stop(self) -> bool:
         """End all sessions at once, unless it is stopping already; return whether this did.
@@ -162,12 +201,12 @@ class Postgres:
         return done.stdout.decode(errors="replace")
 
 
-def _children(parent: int, word: bytes) -> list[int]:
-    """Return the processes of a postmaster that have a word in their title."""
+def _children(parent: int, pattern: bytes) -> list[int]:
+    """Return the processes of a postmaster that have a pattern in their title."""
     children = []
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):  # it has ended
-            is_named = word in (process / "cmdline").read_bytes()
+            is_named = re.search(pattern, (process / "cmdline").read_bytes())
             if is_named and f"\nPPid:\t{parent}\n".encode() in (process / "status").read_bytes():
                 children.append(int(process.name))
     return children

@@ -17,7 +17,7 @@ from tempfile import TemporaryFile
 from .hangs import REPLACED_PART, REPORTED_PART, Cause, Hang, Stopwatch
 from .keys import Keys
 from .ports import Port
-from .postgres import COMMIT, COMMIT_OPTIONS, QUIET
+from .postgres import COMMIT, COMMIT_OPTIONS, QUIET, Shutdown
 from .settings import Settings
 
 TABLE = "inet pgha_hangs"
@@ -47,6 +47,7 @@ class SelfTest:
         self._current, self._acts = current, acts
         self._stopwatch, self._api = Stopwatch(self._react), Port(TABLE)
         self._flushed, self._failed = "0/0", float("-inf")
+        self._shutdown: Shutdown | None = None
 
     @property
     def hang(self) -> Hang:
@@ -60,13 +61,27 @@ class SelfTest:
     def run(self) -> None:
         while True:
             self._stopwatch.until_passed(self._write, Cause.DISK_HANGS)
+            self._stopwatch.until_passed(self._shut_down, Cause.DISK_HANGS)
             self._stopwatch.until_passed(self._connect, Cause.POSTMASTER_HANGS)
             self._stopwatch.until_passed(self._commit, Cause.COMMIT_HANGS)
             self._stopwatch.rest(REST_SECONDS)
 
     def _write(self) -> Cause | None:
         data_dir = self._current()[0].postgres.data_dir
-        return write_to(data_dir / "pg_wal", data_dir)
+        return write_to(data_dir / "pg_wal", data_dir) or write_to_tablespaces(data_dir)
+
+    def _shut_down(self) -> Cause | None:
+        """Fail during a shutdown that makes no progress: it refuses all logins meanwhile.
+
+        Patroni renews the leader lock for as long as it waits for a shutdown, and does not notice
+        one that waits for sessions to end. In a pause, a person or a procedure is in charge.
+        """
+        settings, keys = self._current()
+        before, self._shutdown = self._shutdown, None
+        with suppress(OSError):  # a process has just ended
+            self._shutdown = None if keys.is_paused else settings.postgres.shutdown()
+        is_stuck = shutdown_is_stuck(before, self._shutdown, keys.leader == settings.name)
+        return Cause.SHUTDOWN_HANGS if is_stuck else None
 
     def _connect(self) -> None:
         """Wait for the first answer of a new backend, which precedes all locks and limits."""
@@ -95,10 +110,21 @@ class SelfTest:
         is_closed = is_spare and cause not in (None, Cause.DISK_FULL)
         if self._api.set(settings.api_port, settings.members, is_closed):
             print(f"HAProxy's health checks of this member {'fail' if is_closed else 'can pass'}")
-        is_frozen = self.hang.cause_after(REPLACED_PART * keys.ttl) is Cause.POSTMASTER_HANGS
-        if is_spare and is_frozen:
-            with suppress(OSError):
+        lasting = self.hang.cause_after(REPLACED_PART * keys.ttl) if is_spare else None
+        with suppress(OSError):
+            if lasting is Cause.POSTMASTER_HANGS:
                 settings.postgres.kill()
+            elif lasting is Cause.SHUTDOWN_HANGS:
+                settings.postgres.abort_shutdown()
+
+
+def shutdown_is_stuck(before: Shutdown | None, now: Shutdown | None, has_lock: bool) -> bool:
+    """Return whether a shutdown has made no progress between two looks at it."""
+    if now is None or now.waits_for_disk:
+        return False
+    if now.has_checkpoint:  # without the lock, it keeps no other member from taking over
+        return has_lock
+    return before is None or before.written == now.written
 
 
 def write_to(*directories: Path) -> Cause | None:
@@ -110,4 +136,13 @@ def write_to(*directories: Path) -> Cause | None:
                 os.fdatasync(file.fileno())
     except OSError as error:  # a directory is missing while the member is re-created
         return DISK_ERRORS.get(error.errno or 0)
+    return None
+
+
+def write_to_tablespaces(data_dir: Path) -> Cause | None:
+    """Write to each tablespace. One that is full fails only the statements that extend it."""
+    with suppress(OSError):
+        for link in (data_dir / "pg_tblspc").iterdir():
+            if (cause := write_to(link)) not in (None, Cause.DISK_FULL):
+                return cause
     return None

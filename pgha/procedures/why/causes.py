@@ -47,6 +47,7 @@ class Cause(Enum):
         "The disk of {0} did not complete writes.",
         "Check the disk and its storage: `journalctl -k` on {0}.")
     POSTGRES_HUNG = "PostgreSQL on {0} was frozen, while its disk worked.", READ_LOG
+    SHUTDOWN_HUNG = "PostgreSQL on {0} began to shut down, and did not finish.", READ_LOG
     FORCED = "A switchover has replaced {0} on request, without waiting for it.", ""
     PATRONI_DIED = "Patroni on {0} ended, and was not back before its lock expired.", READ_LOG
     PATRONI_HUNG = (
@@ -91,6 +92,7 @@ OF_HANG = {
     hangs.Cause.DISK_FULL.value: Cause.NO_SPACE,
     hangs.Cause.POSTMASTER_HANGS.value: Cause.POSTGRES_HUNG,
     hangs.Cause.COMMIT_HANGS.value: Cause.POSTGRES_HUNG,
+    hangs.Cause.SHUTDOWN_HANGS.value: Cause.SHUTDOWN_HUNG,
 }
 
 

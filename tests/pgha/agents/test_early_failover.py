@@ -3,6 +3,7 @@
 import errno
 import json
 import os
+import re
 import socket
 from dataclasses import replace
 from threading import Event
@@ -31,6 +32,7 @@ from pgha.agents.early_failover.keys import (
     Key,
     Keys,
 )
+from pgha.agents.early_failover.postgres import SESSION, Shutdown
 from pgha.agents.early_failover.votes import Rank, Voter
 
 NODE1, NODE2, NODE3 = (f"10.0.0.1{number}" for number in (1, 2, 3))
@@ -208,6 +210,46 @@ def test_only_errors_of_the_disk_fail_the_self_test(tmp_path, monkeypatch, error
     monkeypatch.setattr(os, "fdatasync", fail)
     assert selftest.write_to(tmp_path) is cause
     assert [*tmp_path.iterdir()] == []
+
+
+@pytest.mark.parametrize(("error", "cause"), [(errno.EIO, Cause.DISK_FAILS), (errno.ENOSPC, None)])
+def test_a_tablespace_may_be_full_but_must_not_fail(tmp_path, monkeypatch, error, cause):
+    def fail(_):
+        raise OSError(error, "")
+
+    monkeypatch.setattr(os, "fdatasync", fail)
+    assert selftest.write_to_tablespaces(tmp_path) is None
+    (tmp_path / "pg_tblspc").mkdir()
+    (tmp_path / "pg_tblspc/16400").symlink_to(tmp_path)
+    assert selftest.write_to_tablespaces(tmp_path) is cause
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "has_lock", "is_stuck"),
+    [
+        (Shutdown(), None, True, False),
+        (Shutdown(written=8), Shutdown(written=8), False, True),
+        (Shutdown(written=8), Shutdown(written=9), True, False),
+        (Shutdown(written=8), Shutdown(written=8, waits_for_disk=True), True, False),
+        (Shutdown(has_checkpoint=True), Shutdown(has_checkpoint=True), True, True),
+        (Shutdown(has_checkpoint=True), Shutdown(has_checkpoint=True), False, False),
+    ],
+)
+def test_only_a_shutdown_without_progress_is_a_hang(before, now, has_lock, is_stuck):
+    assert selftest.shutdown_is_stuck(before, now, has_lock) is is_stuck
+
+
+@pytest.mark.parametrize(
+    ("title", "is_session"),
+    [
+        (b"postgres: shop: app app 10.0.0.21(40312) idle", True),
+        (b"postgres: shop: postgres postgres [local] idle", True),
+        (b"postgres: shop: walsender replicator 10.0.0.12(5012) streaming 0/3000000", False),
+        (b"postgres: shop: checkpointer performing shutdown checkpoint", False),
+    ],
+)
+def test_sessions_are_known_by_their_title(title, is_session):
+    assert bool(re.search(SESSION, title)) is is_session
 
 
 def test_a_pulse_counts_only_if_it_is_recent_and_from_the_primary(monkeypatch):
