@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
+from facts.etcd import EtcdValue
 from facts.files import FilesAndUnits
 from facts.patroni import PatroniConfig
 from facts.postgresql import MissingLibraries
@@ -24,10 +25,11 @@ from operations.patroni.members import LOOK_HINT
 from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT
 from operations.postgresql import unlogged
 from operations.util.errors import report_errors
-from operations.util.reading import read
+from operations.util.reading import read, read_if_up
 from operations.util.run_state import once, per_run
 from operations.util.screen import say, warn
 from operations.util.wait import wait_until
+from pgha.agents.early_failover.keys import SWITCHOVER
 from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError, NotReady
@@ -57,12 +59,15 @@ RESUME = (
 class Request:
     """What `switch_over` has done, for `wait_healthy`. Both run on the first database host only.
 
-    + new: the new primary, "" if no switchover was requested
+    + old, new: the primary and the candidate, "" if no switchover was requested
+    + is_named: the user has chosen the candidate
     + at: when it was requested (monotonic)
     + refusal: why it was not
     """
 
+    old: str = ""
     new: str = ""
+    is_named: bool = False
     at: float = 0.0
     refusal: ClusterError | None = None
 
@@ -168,7 +173,9 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
         host.noop("not switching over: the cluster is no longer ready")
         return
     say(f"switching over from {old.name} to {new.name}")
-    _request().new, _request().at = new.name, time.monotonic()
+    request = _request()
+    request.old, request.new = old.name, new.name
+    request.is_named, request.at = bool(candidate), time.monotonic()
     identity = ServiceIdentity("postgres", node.name)
     # Not patronictl: it takes a second to start, while clients wait.
     options = {
@@ -197,7 +204,7 @@ def resume_pools() -> Commands:
 def wait_healthy(node: Node) -> None:
     """Wait until the candidate is the primary and all other members stream.
 
-    Fails if there was no switchover. Only the first database host waits.
+    Fails as soon as the switchover has ended otherwise. Only the first database host waits.
     """
     cluster = node.cluster
     if not _is_first(cluster):
@@ -212,19 +219,54 @@ def wait_healthy(node: Node) -> None:
             f"No transaction may stay open for more than {DRAIN_SECONDS} s. Look at"
             " `journalctl -u pgha-pause-pools` there, and at pg_stat_activity.",
         )
-
-    def is_primary() -> bool:
-        primary = leader(read_members(cluster) or [])
-        return primary is not None and primary.name == request.new
-
-    wait_until(
-        f"{request.new} to become the primary", is_primary, HEALTHY_SECONDS, LOOK_HINT,
-        look=lambda: look_at_members(cluster),
-    )  # fmt: skip
+    primary = _wait_for_outcome(cluster, request)
+    if primary == request.old:
+        raise ClusterError(
+            f"could not switch over to {request.new}: {primary} is still the primary",
+            f"`journalctl -u patroni` on both says why. Try again when {request.new} streams.",
+        )
+    if primary != request.new:
+        other = f"{primary} has become the primary instead of {request.new}"
+        if request.is_named:
+            raise ClusterError(
+                other, f"`{command('why')}` says why. Try again when {request.new} streams."
+            )
+        warn(other)
     wait_all_healthy(cluster)
     host.noop("all members are healthy")
     seconds = time.monotonic() - request.at
-    say(f"{request.new} is the primary; all members were healthy again after {seconds:.0f} s")
+    say(f"{primary} is the primary; all members were healthy again after {seconds:.0f} s")
+
+
+def _wait_for_outcome(cluster: Cluster, request: Request) -> str:
+    """Return the primary when the switchover has ended. The gate can refuse its candidate."""
+    outcome = ""
+
+    def has_ended() -> bool:
+        nonlocal outcome
+        outcome = _primary(cluster)
+        if outcome == request.old:  # it stays, unless it has stopped just before the request ended
+            outcome = "" if _is_pending(cluster) else _primary(cluster)
+        return bool(outcome)
+
+    wait_until(
+        f"{request.new} to become the primary", has_ended, HEALTHY_SECONDS, LOOK_HINT,
+        look=lambda: look_at_members(cluster),
+    )  # fmt: skip
+    return outcome
+
+
+def _primary(cluster: Cluster) -> str:
+    primary = leader(read_members(cluster) or [])
+    return primary.name if primary else ""
+
+
+def _is_pending(cluster: Cluster) -> bool:
+    """Return whether etcd still has the request. Without a host to read it on, it may have."""
+    names = [each.name for each in cluster.etcd_members if each.name in run.active_hosts()]
+    key, endpoints = cluster.key_prefix + SWITCHOVER, cluster.etcd_endpoints
+    values = (read_if_up(EtcdValue, on, fresh=True, endpoints=endpoints, key=key) for on in names)
+    return next((bool(value) for value in values if value is not None), True)
 
 
 def _require_libraries(node: Node, candidate: str | None) -> None:

@@ -13,6 +13,7 @@ parentheses:
                  is fact_values.MAJOR_PLAN, and step has the fields of a HostStep on this host.
     options:     what the run is given with `--data`, such as {restarts: later} ({})
     refused:     the error of a switchover that was refused earlier in the run
+    requested:   the fields of a switchover that was requested earlier in the run
     untried:     the hosts whose logins or ports have to be tried ([])
     executing:   false while pyinfra prepares operations, or with --dry (true)
     diff:        true for --diff (false)
@@ -72,7 +73,7 @@ PLATFORMS = {
 NODE_VALUES = {"cores", "has_ordinary_postgres", "in_container", "ssh_port"}
 KEYS = {
     "cluster", "host", "platform", "arguments", "executing", "diff", "active", "facts", "peers",
-    "commands", "noop", "logs", "refuses", "refused", "untried", "options",
+    "commands", "noop", "logs", "refuses", "refused", "requested", "untried", "options",
 }  # fmt: skip
 
 
@@ -284,6 +285,7 @@ def _fake_pyinfra(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> 
         logins._untried().update(case.get("untried", []))
         if "refused" in case:
             switchover._request().refusal = ClusterError(case["refused"], "See `patronictl list`.")
+        vars(switchover._request()).update(case.get("requested", {}))
         for name, module in list(sys.modules.items()):
             if name.startswith("operations.") and hasattr(module, "wait_until"):
                 patches.enter_context(patch.object(module, "wait_until", _wait_a_few_times))
