@@ -24,6 +24,7 @@ disk() {
     mount -o loop $1.img $1
     rm -rf $1/lost+found
 }"""
+INSTALL = "command -v mkfs.ext4 || apt-get install -y -q e2fsprogs"
 OWN = "findmnt -rn -o SOURCE,TARGET | sed -n 's|^/dev/loop[0-9]* ||p'"
 THAW = f"for path in $({OWN}); do fsfreeze --unfreeze $path 2>/dev/null; done; true"
 # A container cannot be removed while one of its disks hangs, so that ends by itself.
@@ -67,6 +68,11 @@ def repair(target: Target, hosts: Sequence[str]) -> None:
             in_order(power("kill"), power("start"))(target, [host])
 
 
+def mount(target: Target, host: str, path: str) -> None:
+    """Give a directory a small disk, until the host restarts."""
+    target.control.shell(host, f"{INSTALL} && {{ {MOUNT}; disk {path} 64M; }}")
+
+
 def provide(target: Target) -> None:
     """Give all hosts their disks, unless they have them. This restarts each host."""
     for host in target.cluster.hosts:
@@ -75,7 +81,6 @@ def provide(target: Target) -> None:
             files = {SCRIPT: "\n".join([MOUNT, *disks]), f"{SCRIPT}-thaw": THAW, UNIT_FILE: UNIT}
             install = shell(
                 "".join(f"cat >{path} <<'END'\n{text}\nEND\n" for path, text in files.items())
-                + "command -v mkfs.ext4 || apt-get install -y -q e2fsprogs || exit\n"
-                "systemctl enable test-disks"
+                + f"{INSTALL} && systemctl enable test-disks"
             )
             one_by_one(in_order(install, power("stop"), power("start")))(target, [host.name])

@@ -3,7 +3,7 @@
 A command has no time limit of its own: it may copy terabytes. So a second one observes its host.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from typing import Any, TypeVar
 
@@ -12,12 +12,15 @@ from paramiko import SSHException
 from pyinfra.api import Host
 
 from facts.host import READ_HANGS, hangs_in
+from facts.processes import READ_PROCESSES, Blocked, blocked_in
 from operations.util.connection import HANGING_HINT
 from operations.util.screen import tell
 
 T = TypeVar("T")
 # A disk that is only busy recovers within a minute. Quick commands cost no second round trip.
 LOOK_SECONDS, LOOKS, ANSWER_SECONDS = 15, 4, 120
+# Not every hang is reported, such as that of a backup disk. The kernel's hung_task_timeout_secs.
+BLOCKED_SECONDS = 120
 
 
 def watched(host: Host, command: Callable[[], T]) -> T:
@@ -30,23 +33,32 @@ def watched(host: Host, command: Callable[[], T]) -> T:
 
 
 def _watch(name: str, connector: Any) -> None:
-    client, looks = connector.client, 0
-    while True:
-        cause = _cause(name, client)
-        looks = looks + 1 if cause else 0
-        if cause is None or looks == LOOKS:
-            reason = cause or f"it has not answered for {ANSWER_SECONDS} s"
-            tell(f"stopped waiting for {name}: {reason}\n    HINT: {HANGING_HINT}")
-            client.get_transport().close()
-            return
+    client = connector.client
+    reason = next(filter(None, _reasons(name, client)))
+    tell(f"stopped waiting for {name}: {reason}\n    HINT: {HANGING_HINT}")
+    client.get_transport().close()
+
+
+def _reasons(name: str, client: Any) -> Iterator[str]:
+    """Yield for each look at a host why its command has to end, or ""."""
+    reports, seen = 0, dict[Blocked, int]()
+    while (output := _look(client)) is not None:
+        cause = hangs_in(output).get(name, "")
+        reports = reports + 1 if cause else 0
+        yield cause if reports >= LOOKS else ""
+        seen = {each: seen.get(each, -1) + 1 for each in blocked_in(output)}
+        for process, pauses in seen.items():
+            if pauses * LOOK_SECONDS >= BLOCKED_SECONDS:
+                yield f"{process} for {BLOCKED_SECONDS} s"
         gevent.sleep(LOOK_SECONDS)
+    yield f"it has not answered for {ANSWER_SECONDS} s"
 
 
-def _cause(name: str, client: Any) -> str | None:
-    """Return why a host hangs, "" if it does not, or None if it does not answer."""
+def _look(client: Any) -> str | None:
+    """Return a host's reports of hangs and its processes, or None if it does not answer."""
     with gevent.Timeout(ANSWER_SECONDS, False):
         with suppress(SSHException, OSError, EOFError):  # the command notices a lost connection
-            _, output, _ = client.exec_command(READ_HANGS)
-            return hangs_in(output.read().decode(errors="replace")).get(name, "")
+            _, output, _ = client.exec_command(f"{READ_HANGS}; {READ_PROCESSES}")
+            return str(output.read().decode(errors="replace"))
         return ""
     return None

@@ -12,6 +12,7 @@ import psycopg
 import pytest
 
 from chaos import disks, steps
+from chaos.hanging import RESTART_WITHOUT_END
 from pgha.agents.early_failover.votes import REPLACEMENTS
 from pgha.cluster import ETCDCTL
 from tests.e2e.support import deadlines
@@ -80,6 +81,37 @@ def test_a_command_ends_if_a_disk_begins_to_hang_during_it(primary: str, tmp_pat
     with during(steps.do_nothing, disks.repair, replica):
         run = bed.pyinfra("day2/status.py", str(script), "-y", "--limit", replica)
     assert f"stopped waiting for {replica}: its disk hangs" in run.stderr
+
+
+def test_a_command_ends_if_a_disk_hangs_that_no_service_tests(cluster: None, tmp_path) -> None:
+    repository, script = bed.TARGET.names("pgbackrest")[0], tmp_path / "hang.py"
+    command = "fsfreeze --freeze /mnt && touch /mnt/never"
+    script.write_text(f"from pyinfra.operations import server\nserver.shell({command!r})")
+    disks.mount(bed.TARGET, repository, "/mnt")
+    with during(steps.do_nothing, disks.repair, repository):
+        run = bed.pyinfra("day2/status.py", str(script), "-y", "--limit", repository)
+    assert "(touch) has waited for a disk for 120 s" in run.stderr
+
+
+def test_a_primary_is_replaced_if_the_disk_of_a_tablespace_hangs(primary: str) -> None:
+    began = time.time()
+    for node in bed.NODES:
+        disks.mount(bed.TARGET, node, "/srv")
+        bed.on(node, "install -d -o postgres -m 700 /srv/space")
+    bed.sql(primary, "CREATE TABLESPACE space LOCATION '/srv/space'")
+    with during(steps.shell("fsfreeze --freeze /srv"), disks.repair, primary):
+        wait_logged(replica_of(primary), began, f"{primary} cannot work: its disk hangs")
+        bed.wait_until("another primary", lambda: bed.primary() != primary, deadlines.FAILOVER)
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
+    bed.sql(bed.primary(), "DROP TABLESPACE space")
+
+
+def test_a_replica_returns_from_a_shutdown_that_hangs(primary: str) -> None:
+    began, replica = time.time(), replica_of(primary)
+    with during(RESTART_WITHOUT_END, steps.THAW, replica):
+        wait_logged(replica, began, "its PostgreSQL does not complete a shutdown")
+        bed.wait_until("its return", bed.TARGET.is_healthy, deadlines.REJOIN)
+    assert bed.primary() == primary
 
 
 def test_a_forced_switchover_ends_one_that_waits_for_a_checkpoint(primary: str) -> None:
