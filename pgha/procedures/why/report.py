@@ -14,6 +14,8 @@ from pgha.procedures.why.incident import NOTICE_SECONDS, Incident
 from pgha.text import bullets, duration, fields, listed, table
 
 SCREEN_EVENTS = 24
+# From the first report of a hang until the election, with the slowest timing.
+HANG_SECONDS = 45
 # What still belongs to an incident after writes have resumed.
 RECOVERY = (Kind.BOOT, Kind.LOCK_LOST, Kind.DEMOTED, Kind.FENCED, Kind.REWOUND, Kind.REWIND_FAILS)
 # What the terminal leaves out if a timeline is long.
@@ -151,7 +153,9 @@ class Report:
         """Return the events from shortly before the fault until the old primary is back."""
         incident = self.incident
         signs = filter(None, (incident.stopped, incident.heartbeat, incident.followed))
-        first = min(signs) - NOTICE_SECONDS * (3 if with_repeats else 0.5)
+        # Open sessions can commit until the end of some hangs.
+        hangs = incident.find(Kind.HANGS, about=incident.old, since=incident.elected - HANG_SECONDS)
+        first = min([*signs, *(event.at for event in hangs)]) - NOTICE_SECONDS * (3 if with_repeats else 0.5)
         resumed = incident.resumed or incident.at + NOTICE_SECONDS
         events: dict[object, Event] = {}
         for event in incident.events:

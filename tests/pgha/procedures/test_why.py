@@ -172,3 +172,7 @@ def test_other_text_is_refused_with_examples(text: str) -> None:
 def test_a_file_with_another_text_is_kept(tmp_path: Path) -> None:
     names = [save(f"{tmp_path}/why", text).name for text in ("a", "a", "b")]
     assert names == ["why.md", "why.md", "why-2.md"]
+
+
+def test_the_timeline_begins_with_a_hang_during_which_open_sessions_commit() -> None:
+    assert "node1 cannot work" in Report(cluster_with(), recorded("shutdown-waits"), {}, []).text()
