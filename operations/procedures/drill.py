@@ -35,7 +35,7 @@ except ModuleNotFoundError as error:
     with report_errors():
         raise ClusterError(
             f"a drill needs the Python package {error.name}, which is not installed",
-            "Run .venv/bin/pip install '.[drill]'.",
+            "In a clone of pgha's repository, run pipx install --force '.[drill]'.",
         ) from None
 
 DRILL_FAULTS = [name for name, fault in FAULTS.items() if fault.drill]

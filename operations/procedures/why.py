@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from operations.procedures.journals import Journals
+from operations.util import manual
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.procedures.why.events import Event, Kind
@@ -46,7 +47,7 @@ def explain(cluster: Cluster, time: float | None) -> None:
     report = Report(cluster, incident, members, unread, notes)
     if time is not None and abs(chosen.at - time) > NEAR_SECONDS:
         click.echo(f"No change is known around {local(time):%F %R %Z}. This is the nearest one.\n")
-    click.echo(report.text())
+    click.echo(manual.with_commands(report.text()))
     name = f"why-{cluster.general.name}-{local(chosen.at):%Y%m%d-%H%M%S}"
     try:
         path = save(name, report.markdown())

@@ -38,4 +38,4 @@ def test_missing_psycopg_is_reported_with_the_command_that_installs_it(
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
     error = refused(pyinfra(FAKE, "day2/drill.py", "-y", "--data", "fault=all"))
     assert "a drill needs the Python package psycopg, which is not installed" in error
-    assert "HINT: Run .venv/bin/pip install '.[drill]'." in error
+    assert "run pipx install --force '.[drill]'." in error
