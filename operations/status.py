@@ -216,7 +216,7 @@ def _members(
             lag = "" if role == "Leader" else lag
         state_ = member.state if member else "unknown"
         if state_ == "unreachable" and name in kept:
-            role, state_ = "Way Back", "stopped"
+            role, state_ = "Old Replica", "stopped"
         elif name in connection.hanging():
             # Its Patroni cannot stop PostgreSQL, and so still reports the old role.
             is_replaced = role == "Leader" and sum(each.is_leader for each in reported) > 1

@@ -33,7 +33,7 @@ before it changes anything. A command can have further conditions, such as a hea
 |---|---|---|---|---|---|---|---|---|---|---|
 {rows}
 *Restore* to *Import* are procedures that have begun and are not finished. *Old replica* is the member that keeps the old version
-after a [major upgrade](upgrades.md#3-keep-it-or-go-back). `plan` has the rules of `deploy`.
+after a [major upgrade](upgrades.md#3-keep-it-or-undo-it). `plan` has the rules of `deploy`.
 
 A command that continues an unfinished procedure needs no primary. One that undoes it also
 runs beside other unfinished ones.

@@ -70,7 +70,7 @@ def test_unlogged_tables_are_named_before_they_lose_their_rows(
 
 
 def test_the_status_names_the_way_back_of_an_upgrade(script: Script) -> None:
-    assert re.search(r"node3 .* Way Back +stopped", script("day2/status.py", UPGRADED).output)
+    assert re.search(r"node3 .* Old Replica +stopped", script("day2/status.py", UPGRADED).output)
 
 
 def test_a_plan_ends_with_the_operations_that_would_run(script: Script) -> None:
