@@ -28,7 +28,7 @@ class Support(StrEnum):
 class Release:
     """A release of an operating system.
 
-    + postgresql: the major version in its own repositories, "" if that is too old
+    + postgresql: the major version in its own repositories, "" if a cluster needs PGDG's packages
     + note: why it is not tested or not supported
     + has_pgbouncer_exporter: its prometheus-pgbouncer-exporter is not another program of that name
     """

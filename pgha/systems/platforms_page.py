@@ -1,6 +1,6 @@
 """Write the tables of releases and versions into docs/platforms.md.
 
-python -m pgha.platforms_page
+python -m pgha.systems.platforms_page
 """
 
 from collections.abc import Iterable
@@ -27,9 +27,9 @@ def _releases() -> str:
         notes = [release.note] if release.note else []
         if not release.has_pgbouncer_exporter:
             notes.append("no metrics of PgBouncer's pools")
-        state, postgresql = f"**{release.support}**", release.postgresql or "too old"
-        rows.append((release.name, state, postgresql, "; ".join(notes)))
-    return _table(("System", "State", "Its own PostgreSQL", "Notes"), rows)
+        postgresql = f"PostgreSQL {release.postgresql}" if release.postgresql else "no"
+        rows.append((release.name, f"**{release.support}**", postgresql, "; ".join(notes)))
+    return _table(("System", "State", "Runs without PGDG", "Notes"), rows)
 
 
 def _versions() -> str:
