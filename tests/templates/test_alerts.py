@@ -215,6 +215,7 @@ def test_each_alert_links_to_its_entry_on_the_monitoring_host(
         assert url == f"http://{address}:9090/consoles/alerts.html"
         assert f'<section id="{anchor}">' in page
     assert "<code>pgha deploy --phases certificates</code>" in page
+    assert "<code>pgha docs secrets#renew-certificates</code>" in page
     assert "{{" not in page  # Prometheus would evaluate it
 
 
