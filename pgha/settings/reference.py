@@ -25,7 +25,8 @@ Set these in `group_data/all.py` in the folder of your cluster, and deploy. `pgh
 that will cost. A deploy refuses unknown names and invalid values before it changes any host.
 `pgha deploy --set name=value` overrides a setting for one run.
 
-Directories are absolute paths with at least two levels. Schedules are `OnCalendar` expressions of
+Directories are absolute paths with at least two levels, and files are relative to the inventory.
+Networks have no host bits, and URLs no slash at the end. Schedules are `OnCalendar` expressions of
 systemd. The last column says what a change costs:
 
 | Change | Effect |
@@ -53,10 +54,11 @@ REPETITIONS = re.compile(
     r"^(a port from|True or False|an absolute path with at least|a command,|a \w+ as in ).*"
     r"|^an OnCalendar expression of systemd, such as [^,]+(, or )?"
     r"|^a number of \w+, |^a list of |, or (None|\[\]|\"\")$"
+    r"|, relative to the inventory| without host bits| without a slash at the end|^the path of "
 )
 # Settings that belong to no component: their values, and the effect of a change.
 OTHERS = {
-    "secrets_file": ("a path, relative to the inventory", Effect.LATER),
+    "secrets_file": ("a file", Effect.LATER),
     "secrets_store_command": ('a command, or ""', Effect.LATER),
     "secrets_command": ('a command, or ""', Effect.LATER),
 }
@@ -137,7 +139,7 @@ def _text(comments: list[str]) -> str:
             text += f"<br>`{value[1]}`: {value[2]}"
         else:
             text += f" {comment.removeprefix('#').strip()}"
-    return PROFILES.sub(r"(\1, or \2 with the timing `relaxed`)", text.strip())
+    return PROFILES.sub(r"(\1; `relaxed`: \2)", text.strip())
 
 
 def _default(value: Any) -> str:
