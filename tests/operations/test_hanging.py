@@ -23,7 +23,7 @@ def reason(monkeypatch, outputs):
     """Return why a command ends after these looks at its host, or ""."""
     looks = iter([*outputs, None])
     monkeypatch.setattr(hanging, "_look", lambda _: next(looks))
-    monkeypatch.setattr(hanging.gevent, "sleep", lambda _: None)
+    monkeypatch.setattr("gevent.sleep", lambda _: None)
     (first,) = islice(filter(None, hanging._reasons("node1", None)), 1)
     return "" if "has not answered" in first else first
 

@@ -155,7 +155,8 @@ class Report:
         signs = filter(None, (incident.stopped, incident.heartbeat, incident.followed))
         # Open sessions can commit until the end of some hangs.
         hangs = incident.find(Kind.HANGS, about=incident.old, since=incident.elected - HANG_SECONDS)
-        first = min([*signs, *(event.at for event in hangs)]) - NOTICE_SECONDS * (3 if with_repeats else 0.5)
+        began = min([*signs, *(event.at for event in hangs)])
+        first = began - NOTICE_SECONDS * (3 if with_repeats else 0.5)
         resumed = incident.resumed or incident.at + NOTICE_SECONDS
         events: dict[object, Event] = {}
         for event in incident.events:
