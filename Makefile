@@ -7,7 +7,7 @@ BIN := .venv/bin
 .PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-el10 test-all \
-    bench bench-accidents bench-failover bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
+    bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
 # rockylinux:9.
@@ -176,6 +176,9 @@ bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
 bench-failover: .venv/ready  ## measure failovers, 20 of each kind, for docs/failure-modes.md
 	$(BIN)/python -m tests.bench.failover --no-fault 30
 	$(BIN)/python -m tests.bench.failover
+
+bench-cancels: .venv/ready  ## measure how long a cancel request can reach a commit that waits
+	$(BIN)/python -m tests.bench.cancels
 
 bench-backup: .venv/ready  ## measure backups and restores, and write docs/figures/backups.md
 	$(BIN)/python -m tests.bench.backup
