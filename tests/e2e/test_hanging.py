@@ -94,13 +94,17 @@ def test_a_command_ends_if_a_disk_hangs_that_no_service_tests(cluster: None, tmp
 
 
 def test_a_primary_is_replaced_if_the_disk_of_a_tablespace_hangs(primary: str) -> None:
-    began = time.time()
     for node in bed.NODES:
         disks.mount(bed.TARGET, node, "/srv")
         bed.on(node, "install -d -o postgres -m 700 /srv/space")
+    # In a container, a new mount does not reach the services that run.
+    restart = steps.shell("systemctl restart pgha-early-failover patroni")
+    steps.one_by_one(restart)(bed.TARGET, bed.NODES)
+    began, primary = time.time(), bed.primary()
     bed.sql(primary, "CREATE TABLESPACE space LOCATION '/srv/space'")
     with during(steps.shell("fsfreeze --freeze /srv"), disks.repair, primary):
         wait_logged(replica_of(primary), began, f"{primary} cannot work: its disk hangs")
+        wait_logged(replica_of(primary), began, f"voted: {primary} hangs")
         bed.wait_until("another primary", lambda: bed.primary() != primary, deadlines.FAILOVER)
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
     bed.sql(bed.primary(), "DROP TABLESPACE space")
