@@ -24,7 +24,7 @@ def deploy(node: Node) -> None:
         return
     if node.is_postgres and node.cluster.other:
         site.export_metrics(node=node)
-    if node.is_postgres and node.cluster.has_gate:
+    if node.is_postgres:
         early_failover.export_metrics(node=node)
     for exporter in host.loop(list(metrics.EXPORTERS)):
         if exporter in node.cluster.exporters(node.host):

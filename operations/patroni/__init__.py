@@ -40,8 +40,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     pgbouncer.grant_auth_query(node=node)
     failover_slots.configure(node=node)
     dynamic_config.wait_applied(node=node)
-    early_failover.start(node=node)  # these two are removed only after Patroni has
-    site.start(node=node)  # stopped calling them
+    early_failover.start(node=node)
+    site.start(node=node)  # it is removed only after Patroni has stopped calling it
     limits.exempt_roles(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)

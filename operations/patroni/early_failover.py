@@ -1,11 +1,10 @@
-"""The service on each member that guards promotions, and replaces a lost primary early."""
+"""The service on each member that guards promotions, and replaces a lost primary early.
+
+If commits do not wait for replicas, Patroni does not call it, and it only reports what hangs.
+"""
 
 from pathlib import Path
 
-from pyinfra import host
-from pyinfra.api import QuoteString, StringCommand
-
-from facts.as_owner import AS_OWNER
 from facts.gate import GateState
 from operations import Commands, operation, run
 from operations.patroni import site
@@ -16,7 +15,6 @@ from pgha.agents import early_failover
 from pgha.agents.early_failover import fence, status
 from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import Node
-from pgha.errors import ClusterError
 from pgha.systems.platforms import PATRONI_PYTHON
 
 UNIT = status.UNIT
@@ -29,12 +27,6 @@ HAS_PYTHON = (
     f'"$({PATRONI_PYTHON})" -c \'import sys; sys.version_info >= (3, 10) or sys.exit('
     '"Patroni runs with a Python older than 3.10: upgrade the package patroni")\''
 )
-# The service may have fenced this host since the check below. Then only it can lift the fence.
-REMOVE = (
-    f"systemctl disable --now {UNIT} && if test -e {fence.FILE};"
-    f" then systemctl enable --now {UNIT}; exit 1; fi"
-    f" && rm -rf {LIBRARY} {STATE} {RUNTIME} {PRE_PROMOTE} {UNIT_FILE}"
-)
 
 
 @operation("Install the gate for promotions")
@@ -44,9 +36,7 @@ def install(node: Node) -> Commands:
     Call this before Patroni's configuration names the gate: a candidate needs the service on the
     other members, too.
     """
-    if not node.cluster.has_gate:
-        host.noop("commits do not wait for replicas")
-    elif files.is_active(files.read([], ["patroni.service"]), "patroni.service"):
+    if files.is_active(files.read([], ["patroni.service"]), "patroni.service"):
         yield from _apply(node)
     else:
         yield from files.update(_desired_files(node), "already installed")
@@ -54,21 +44,7 @@ def install(node: Node) -> Commands:
 
 @operation("Start the gate for promotions")
 def start(node: Node) -> Commands:
-    """Run the service if commits wait for replicas; remove it otherwise."""
-    if node.cluster.has_gate:
-        yield from _apply(node)
-        return
-    present = files.read([], also=[UNIT_FILE, fence.FILE])["paths"]
-    if fence.FILE in present:
-        raise ClusterError(
-            f"cannot remove the gate for promotions: {node.name} is fenced from other members",
-            f"Deploy again when it follows a primary. `systemctl status {UNIT}` shows its state.",
-        )
-    if UNIT_FILE in present:
-        link = QuoteString(textfiles.path(node, "gate"))
-        yield StringCommand(f"{AS_OWNER}as_owner rm -f", link, f"&& {REMOVE}")
-    else:
-        host.noop("commits do not wait for replicas")
+    yield from _apply(node)
 
 
 @operation("Export the state of the gate")

@@ -69,7 +69,7 @@ FEATURES = (Feature.QUORUM_VALIDATION, Feature.PASSWORD_UPDATE, Feature.QUIET_HE
 @operation("Configure Patroni")
 def configure(node: Node, secrets: Secrets) -> Commands:
     """Write Patroni's configuration, validated by Patroni itself, then start or reload Patroni."""
-    desired = desired_files(node, secrets, node.cluster.has_gate)
+    desired = desired_files(node, secrets, has_service=True)
     current = files.read(desired, [UNIT], also=[_hba_file(node.cluster), *links(node)])
     changed = files.differing(desired, current)
     for link in links(node):
@@ -158,10 +158,10 @@ def links(node: Node) -> list[str]:
     return [f"{home}/.config/patroni/patronictl.yaml" for home in homes]
 
 
-def desired_files(node: Node, secrets: Secrets, has_gate: bool) -> list[File | Directory]:
+def desired_files(node: Node, secrets: Secrets, has_service: bool) -> list[File | Directory]:
     """Return Patroni's files.
 
-    + has_gate: the service of `early_failover` is installed
+    + has_service: that of `early_failover` is installed
     """
     cluster = node.cluster
     key = f"{cluster.key_prefix}leader"
@@ -194,10 +194,10 @@ def desired_files(node: Node, secrets: Secrets, has_gate: bool) -> list[File | D
                 wal_script=cluster.wal_script,
                 fence=fence.FILE,
                 early_failover=early_failover.UNIT,
-                has_gate=has_gate,
+                has_service=has_service,
             ),
         ),
-        _patroni_config(node, secrets, has_gate),
+        _patroni_config(node, secrets, has_service and cluster.has_gate),
     ]
 
 

@@ -43,6 +43,8 @@ def choose() -> None:
     _leave_hanging(used)
     down = connection.down()
     if not any(each.connected for each in used):
+        for name, cause in connection.hanging().items():
+            raise ClusterError(f"{name} cannot work: {cause}", connection.HANGING_HINT)
         problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
         raise ClusterError(
             "\n".join(problems) or f"this run has no host of {listed(task.uses)}",

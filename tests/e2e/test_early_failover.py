@@ -13,7 +13,7 @@ from dataclasses import replace
 import pytest
 
 from chaos import clients, disks, invariants, steps
-from operations.patroni.early_failover import LIBRARY, UNIT
+from operations.patroni.early_failover import UNIT
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.testbed import control
@@ -102,12 +102,12 @@ def test_a_firewall_that_drops_only_new_connections_causes_no_vote(watched) -> N
 
 
 @pytest.mark.long
-def test_the_settings_turn_the_votes_off_and_remove_the_service(cluster: None) -> None:
+def test_the_settings_turn_the_votes_and_the_gate_off(cluster: None) -> None:
     bed.deploy("--data", "phases=patroni", "--data", "cluster_early_failover=False")
     wait_status([node for node in bed.NODES if node != bed.primary()], "off: it is turned off")
     bed.deploy("--data", "phases=patroni", "--data", "cluster_durability=async")
-    traces = f"ls -d {LIBRARY}; pgrep -f '[m] early_failover'; grep pre_promote /etc/patroni/*.yml"
-    assert [bed.on(node, traces, check=False) for node in bed.NODES] == ["", "", ""]
+    calls = "grep pre_promote /etc/patroni/*.yml"
+    assert [bed.on(node, calls, check=False) for node in bed.NODES] == ["", "", ""]
     bed.deploy("--data", "phases=patroni")
     steps.wait_for_early_failover(bed.TARGET, [bed.primary()])
 

@@ -74,6 +74,19 @@ def test_people_can_move_a_primary_that_the_limit_keeps(primary: str, tmp_path) 
         assert f"has replaced {primary} on request" in pgha("why")
 
 
+def test_people_decide_about_a_primary_without_a_gate(primary: str) -> None:
+    began, asynchronous = time.time(), ("--data", "cluster_durability=async")
+    bed.deploy("--data", "phases=patroni", *asynchronous)
+    with hanging_disk(primary):
+        wait_logged(replica_of(primary), began, f"{primary} cannot work: its disk hangs")
+        assert f"{primary} is down: its disk hangs" in pgha("status", status=1)
+        switchover = bed.pyinfra("day2/switchover.py", "-y", *asynchronous)
+        assert "Its last commits may be lost" in switchover.stderr
+        assert can_write()
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
+    bed.deploy("--data", "phases=patroni")
+
+
 def test_a_command_ends_if_a_disk_begins_to_hang_during_it(primary: str, tmp_path) -> None:
     replica, script = replica_of(primary), tmp_path / "hang.py"
     command = f"{disks.OWN} | grep -x /data && fsfreeze --freeze /data && touch /data/never"

@@ -109,6 +109,15 @@ def test_one_host_has_a_database_a_pooler_and_backups(folder: Folder) -> None:
     assert "it is the repository host" in folder.refused("pgha remove node1 -y")
 
 
+def test_one_host_says_that_it_hangs(folder: Folder) -> None:
+    bed.on("node1", "pkill -STOP -o -x postgres")
+    hangs = "node1 cannot work: its PostgreSQL answers no new connection"
+    bed.wait_until(hangs, lambda: hangs in bed.on("node1", "journalctl -u pgha-early-failover"))
+    assert hangs in folder.refused("pgha status")
+    bed.on("node1", "pkill -CONT -x postgres")
+    bed.wait_until("its recovery", lambda: folder.shell("pgha status").returncode == 0)
+
+
 def test_one_host_is_restored(folder: Folder) -> None:
     folder.sql("CREATE TABLE orders AS SELECT 7 AS id")
     before = folder.sql("SELECT clock_timestamp()")

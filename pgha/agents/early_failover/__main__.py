@@ -84,7 +84,7 @@ class Service:
         self.guard_promotion(keys)
         for since, client in waiting:
             self.answer(keys, client, time.monotonic() - since)
-        if reason := gate.obstacle(keys, len(self.settings.members)):
+        if self.settings.has_gate and (reason := gate.obstacle(keys, len(self.settings.members))):
             state = status.BLOCKED + reason
         elif self.fence.addresses and keys.leader and not gate.is_settled(keys):
             state = f"fenced: {keys.leader} is not the primary yet"

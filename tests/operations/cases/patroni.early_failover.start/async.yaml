@@ -1,4 +1,7 @@
+# It reports what hangs.
 cluster: {cluster_durability: async}
 facts:
-  FilesAndUnits: {paths: none}
-noop: commits do not wait for replicas
+  FilesAndUnits:
+    paths: desired
+    units: {pgha-early-failover.service: running}
+noop: already running with this configuration
