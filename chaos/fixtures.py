@@ -15,11 +15,14 @@ FILLER = f"{WAL}/filler"
 
 
 def _exchange_wal_disk(change: str) -> Step:
-    """Change the mount of the WAL directory, keeping the WAL, while another member is primary."""
+    """Change the mount of the WAL directory, keeping the WAL, while another member is primary.
+
+    In a container, that does not reach the services that run: the gate would read the old WAL.
+    """
     command = (
         f"set -e; systemctl stop patroni; rm -rf /data/wal; cp -a {WAL} /data/wal; {change};"
         f" cp -a /data/wal/. {WAL}; chown postgres: {WAL}; chmod 700 {WAL}; rm -rf /data/wal;"
-        " systemctl start patroni"
+        " systemctl try-restart pgha-early-failover; systemctl start patroni"
     )
 
     def step(target: Target, hosts: Sequence[str]) -> None:
