@@ -201,7 +201,7 @@ def with_figures(text: str, records: Sequence[Record]) -> str:
 
 
 def summary(records: Sequence[Record]) -> str:
-    """Return what all trials together have lost, and what happened without a fault."""
+    """Return what all trials together have lost."""
     trials = [record.result for record in records if record.kind in KINDS]
     acknowledged = sum(trial["acknowledged"] for trial in trials)
     lost = sum(len(trial["violations"].get(NO_LOSS, [])) for trial in trials)
@@ -209,13 +209,6 @@ def summary(records: Sequence[Record]) -> str:
     text = f"\n**{len(trials)} faults, {acknowledged:,} acknowledged writes, {lost} lost.**\n"
     for invariant, count in broken.items():
         text += f'In {count} of them, the rule "{invariant}" was broken.\n'
-    for quiet in [record.result for record in records if record.kind == "no-fault"][-1:]:
-        text += (
-            f"\nIn {quiet['seconds'] / 60:.0f} minutes under load,"
-            f" {quiet['freezes']} processes were frozen for 3 s each:\n{quiet['unacknowledged']} of"
-            f" {quiet['acknowledged'] + quiet['unacknowledged']:,} writes failed, and there were"
-            f" {len(quiet['violations'])} failovers.\n"
-        )
     return f"{text}\n"
 
 
