@@ -42,6 +42,7 @@ def configure(config: Any) -> None:
     # Stop at the first failure: continuing with the other members could lose the quorum.
     config.FAIL_PERCENT = 0
     patches.hide_tracebacks()
+    patches.remember_argument_types()
     known_hosts = Path.home() / ".ssh" / "known_hosts"
     if not known_hosts.exists():  # pyinfra cannot connect without it
         known_hosts.parent.mkdir(mode=0o700, exist_ok=True)

@@ -2,10 +2,10 @@
 
 import sys
 from collections.abc import Callable, Iterable
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, get_type_hints
 
 from gevent.hub import Hub
 from pyinfra import inventory, state
@@ -34,6 +34,11 @@ def after_inventory(action: Callable[[], object]) -> None:
 def hide_tracebacks() -> None:
     """pyinfra prints a refusal in one line. gevent would print a traceback for every host first."""
     Hub.NOT_ERROR = (*Hub.NOT_ERROR, PyinfraError)
+
+
+def remember_argument_types() -> None:
+    """pyinfra evaluates the types of its global arguments again for each operation and fact."""
+    vars(sys.modules["pyinfra.api.arguments"])["get_type_hints"] = cache(get_type_hints)
 
 
 def register(scripts: Iterable[Path]) -> None:

@@ -9,6 +9,7 @@ import gevent
 import pytest
 from gevent.hub import Hub
 from pyinfra.api import Config, Inventory, State, StringCommand
+from pyinfra.api.arguments import all_global_arguments
 from pyinfra.api.exceptions import ConnectError, DeployError
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.context import ctx_inventory, ctx_state
@@ -50,6 +51,12 @@ def test_a_function_runs_each_command(state: State) -> None:
     vars(host.connector)["run_shell_command"] = lambda command: f"ran {command}"
     result: object = host.run_shell_command("true")
     assert result == ("db1", "ran true")
+
+
+def test_the_types_of_the_global_arguments_are_evaluated_once() -> None:
+    patches.remember_argument_types()
+    assert all_global_arguments() == all_global_arguments()
+    assert vars(sys.modules["pyinfra.api.arguments"])["get_type_hints"].cache_info().hits == 1
 
 
 def test_a_script_gets_a_module() -> None:

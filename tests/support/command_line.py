@@ -8,6 +8,7 @@ import gevent.monkey
 if __name__ == "__main__":  # before all other imports, as in pyinfra's own entry point
     gevent.monkey.patch_all()
 
+import gc
 import json
 import os
 import signal
@@ -15,11 +16,14 @@ import subprocess
 import sys
 import traceback
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import cache
 from importlib import import_module
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any, NoReturn
+
+from jinja2 import TemplateSyntaxError
 
 from pgha import PROJECT
 
@@ -52,6 +56,13 @@ def _server(program: str) -> subprocess.Popen[str]:
         [sys.executable, "-m", "tests.support.command_line", program],
         cwd=PROJECT, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
     )  # fmt: skip
+
+
+def _compile_templates() -> None:
+    templates = import_module("operations.util.files")._templates()
+    for name in templates.list_templates():
+        with suppress(TemplateSyntaxError):  # it has other brackets
+            templates.get_template(name)
 
 
 def _serve() -> None:
@@ -98,4 +109,6 @@ if __name__ == "__main__":
     tasks.has_own_commands = sys.argv[1] == "pgha"
     for module in ("pyinfra_cli.main", "pgha_cli.commands", "operations.procedures.upgrade.major"):
         import_module(module)
+    _compile_templates()
+    gc.freeze()  # or each run would copy and search the objects of all imports
     _serve()
