@@ -141,7 +141,8 @@ def where_time_goes(runs: Sequence[Run]) -> str:
         (part, f"{median(run.spent.get(part, 0.0) for run in runs):.2f} s")
         for part in dict.fromkeys(part for run in runs for part in run.spent)
     ]
-    rows.append(("the whole process, with Python's own start and exit", f"{median(_seconds(runs)):.2f} s"))
+    whole = f"{median(_seconds(runs)):.2f} s"
+    rows.append(("the whole process, with Python's own start and exit", whole))
     sent = _most_sent(runs)
     rows += [(f"commands and file transfers to {name}", str(sent[name])) for name in sorted(sent)]
     return section("Where a deploy with nothing to do spends its time", ["what", "figure"], rows)
