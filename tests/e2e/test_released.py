@@ -103,8 +103,10 @@ def test_this_version_continues_with_the_cluster(inventory: Path, released: Path
     assert changes == []
     name = replica(inventory.parent)
     bed.on("node1", f"patronictl restart --force shop {name}")
-    assert int(bed.sql(name.removeprefix("shop-"), "SELECT count(*) FROM pg_stat_statements")) > 0
-    bed.wait_until("a healthy cluster", lambda: bed.sql(name.removeprefix("shop-"), STREAMS))
+    node = name.removeprefix("shop-")
+    bed.wait_until("a healthy cluster", lambda: bed.sql(node, STREAMS))
+    recorded = "SELECT sum(calls) FROM pg_stat_statements WHERE query LIKE 'SELECT pid FROM pg_%'"
+    assert int(bed.sql(node, recorded)) > 0
 
 
 def test_the_examples_of_the_released_documentation_still_work(
