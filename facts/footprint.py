@@ -83,15 +83,15 @@ class HostOrigins(Fact[Origins | None]):
 class MatchingPaths(Fact[list[str] | None]):
     """Return the paths that match shell patterns.
 
-    + patterns: a path that exists matches
+    + patterns: a path that exists matches, also a link whose target is gone
     + managed: only a file with this project's header matches
     """
 
     @override
     def command(self, patterns: Sequence[str] = (), managed: Sequence[str] = ()) -> StringCommand:
-        found = '"$path" 2>/dev/null && echo "$path"; done;'
+        found = '"$path" >/dev/null 2>&1 && echo "$path"; done;'
         return StringCommand(
-            f"{AS_OWNER}for path in {' '.join(patterns)}; do as_owner test -e {found}",
+            f"{AS_OWNER}for path in {' '.join(patterns)}; do as_owner stat {found}",
             f"for path in {' '.join(managed)}; do as_owner grep -qs '{HEADER}' {found} echo end",
         )
 

@@ -63,6 +63,11 @@ def test_a_file_without_the_header_is_not_ours(tmp_path: Path) -> None:
     assert found == [f"{tmp_path}/pgha-ours"]
 
 
+def test_a_link_matches_after_its_target_is_gone(tmp_path: Path) -> None:
+    (tmp_path / "pgha_disks.prom").symlink_to(tmp_path / "gone")
+    assert read(MatchingPaths(), patterns=[f"{tmp_path}/*"]) == [f"{tmp_path}/pgha_disks.prom"]
+
+
 def test_units_follow_from_their_files() -> None:
     names = ["etcd.service.d/pgha.conf", "pgha-check@.service", "pgha-check@verify.timer",
              "pgbouncer.service.d/exporter.conf", "pgha-check@.service.pgha-new"]  # fmt: skip
