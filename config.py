@@ -11,10 +11,10 @@ from operations.procedures.leaving import connections
 from operations.util import connection, patches
 
 connection.configure(config)
-patches.register(run.SCRIPTS)
 
 if context := click.get_current_context(silent=True):
     run.start(context.params)
+    patches.after_inventory(patches.remember_group_data)
     if screen := context.obj:  # of the command `pgha`
         patches.after_inventory(lambda: state.add_callback_handler(screen))
     if run.task().name == "remove":

@@ -43,6 +43,8 @@ def configure(config: Any) -> None:
     config.FAIL_PERCENT = 0
     patches.hide_tracebacks()
     patches.remember_argument_types()
+    patches.remember_connectors()
+    patches.skip_source_of_callers()
     known_hosts = Path.home() / ".ssh" / "known_hosts"
     if not known_hosts.exists():  # pyinfra cannot connect without it
         known_hosts.parent.mkdir(mode=0o700, exist_ok=True)

@@ -1,10 +1,11 @@
 """Everything that reaches into pyinfra's internals. tests/operations/test_patches.py tests each."""
 
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from functools import cache, partial
-from pathlib import Path
-from types import ModuleType
+from inspect import Traceback
+from traceback import walk_stack
+from types import FrameType
 from typing import Any, get_type_hints
 
 from gevent.hub import Hub
@@ -14,7 +15,7 @@ from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.util import make_unix_command
-from pyinfra.context import ctx_state
+from pyinfra.context import ctx_inventory, ctx_state
 
 # The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
 ASKPASS = "IFS= read -r P; export P SUDO_ASKPASS=/usr/bin/printenv; exec sudo -A -p P"
@@ -41,11 +42,29 @@ def remember_argument_types() -> None:
     vars(sys.modules["pyinfra.api.arguments"])["get_type_hints"] = cache(get_type_hints)
 
 
-def register(scripts: Iterable[Path]) -> None:
-    """Give scripts a module. Python would search all modules for the callers of each operation."""
-    for path in scripts:
-        sys.modules[path.name] = ModuleType(path.name)
-        sys.modules[path.name].__file__ = str(path)
+def remember_connectors() -> None:
+    """pyinfra searches all installed packages for connectors again for each host."""
+    module = vars(sys.modules["pyinfra.api.connectors"])
+    module["entry_points"] = cache(module["entry_points"])
+
+
+def skip_source_of_callers() -> None:
+    """pyinfra orders operations by the lines of their callers. `inspect` also reads the source."""
+
+    def stack() -> list[tuple[FrameType, int]]:
+        return [*walk_stack(sys._getframe(1))]
+
+    def getframeinfo(frame: FrameType) -> Traceback:
+        return Traceback(frame.f_code.co_filename, frame.f_lineno, frame.f_code.co_name, None, None)
+
+    vars(sys.modules["pyinfra.api.util"]).update(stack=stack, getframeinfo=getframeinfo)
+
+
+def remember_group_data() -> None:
+    """pyinfra merges the settings of a host's groups again for each value that it looks up."""
+    hosts = ctx_inventory.get()
+    merged = cache(hosts.get_groups_data)
+    vars(hosts)["get_groups_data"] = lambda groups: merged(tuple(groups))
 
 
 def add_host(name: str, address: str) -> None:

@@ -1,14 +1,14 @@
 """What reaches into pyinfra's internals still works with its installed version."""
 
+import inspect
 import sys
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import gevent
 import pytest
 from gevent.hub import Hub
-from pyinfra.api import Config, Inventory, State, StringCommand
+from pyinfra.api import Config, Inventory, State, StringCommand, connectors, util
 from pyinfra.api.arguments import all_global_arguments
 from pyinfra.api.exceptions import ConnectError, DeployError
 from pyinfra.connectors.ssh import SSHConnector
@@ -59,9 +59,33 @@ def test_the_types_of_the_global_arguments_are_evaluated_once() -> None:
     assert vars(sys.modules["pyinfra.api.arguments"])["get_type_hints"].cache_info().hits == 1
 
 
-def test_a_script_gets_a_module() -> None:
-    patches.register([Path("/x/script.py")])
-    assert sys.modules.pop("script.py").__file__ == "/x/script.py"
+def test_the_connectors_are_searched_once() -> None:
+    patches.remember_connectors()
+    assert connectors.get_all_connectors() == connectors.get_all_connectors()
+    assert vars(connectors)["entry_points"].cache_info().hits == 1
+
+
+def test_operations_have_the_same_order_without_the_source_of_their_callers(
+    state: State, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(util, "stack", inspect.stack)
+    monkeypatch.setattr(util, "getframeinfo", inspect.getframeinfo)
+    state.current_deploy_filename, answers = __file__, []
+    for _ in ("before", "after"):
+        answers.append((util.get_operation_order_from_stack(state), util.get_call_location()))
+        patches.skip_source_of_callers()
+        monkeypatch.setattr(inspect, "findsource", None)
+    monkeypatch.undo()
+    assert answers[0] == answers[1]
+
+
+def test_the_settings_of_groups_are_merged_once(state: State) -> None:
+    hosts = state.inventory
+    hosts.group_data.update(all={"port": 1, "name": "a"}, postgres={"port": 2})
+    patches.remember_group_data()
+    merged = hosts.get_groups_data(["all", "postgres"])
+    assert merged == {"port": 2, "name": "a"}
+    assert merged is hosts.get_groups_data(["all", "postgres"])
 
 
 def test_an_added_host_has_the_login_of_the_first_one(state: State) -> None:
