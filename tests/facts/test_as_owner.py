@@ -8,12 +8,11 @@ import tempfile
 from pathlib import Path
 
 import pytest
-import yaml
 from pyinfra_testing.util import get_command_string  # type: ignore[import-untyped]
 
 from facts.as_owner import AS_OWNER
 from tests.support import harness
-from tests.support.cases import CASES, operation_of
+from tests.support.cases import CASES, operation_of, read_case
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
 USER = "nobody"
@@ -153,7 +152,7 @@ def test_unsafe_commands_are_found() -> None:
 
 @pytest.mark.parametrize("path", CASES, ids=lambda path: f"{path.parent.name}-{path.stem}")
 def test_no_operation_lets_root_touch_a_service_directory(path: Path) -> None:
-    outcome = harness.run(operation_of(path), yaml.safe_load(path.read_text()))
+    outcome = harness.run(operation_of(path), read_case(path))
     for command in outcome.commands:
         assert not unsafe_parts(str(get_command_string(command)).replace(AS_OWNER, ""))
 
@@ -162,5 +161,5 @@ def test_no_operation_lets_root_touch_a_service_directory(path: Path) -> None:
     "path", sorted((Path(__file__).parent / "cases").glob("*/*.yaml")), ids=lambda path: path.stem
 )
 def test_no_fact_lets_root_read_a_service_directory(path: Path) -> None:
-    command = yaml.safe_load(path.read_text())["command"]
+    command = read_case(path)["command"]
     assert not unsafe_parts(command)

@@ -4,16 +4,15 @@ from importlib import import_module
 from pathlib import Path
 
 import pytest
-import yaml
 
 from tests.support import harness
-from tests.support.cases import CASES, operation_of
+from tests.support.cases import CASES, operation_of, read_case
 from tests.support.clusters import ROOT, SECRET_VALUES
 
 
 @pytest.mark.parametrize("path", CASES, ids=lambda path: f"{path.parent.name}-{path.stem}")
 def test_operation(path: Path) -> None:
-    case = yaml.safe_load(path.read_text())
+    case = read_case(path)
     outcome = harness.run(operation_of(path), case)
     harness.check(outcome, case)
     for command in outcome.commands:

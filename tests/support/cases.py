@@ -5,10 +5,17 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 from tests.support.clusters import ROOT
 
 FOLDER = ROOT / "tests/operations/cases"
 CASES = sorted(FOLDER.glob("*/*.yaml"))
+
+
+def read_case(path: Path) -> Any:
+    """Return the case of an operation or a fact. PyYAML's parser in C is ten times as fast."""
+    return yaml.load(path.read_text(), yaml.CSafeLoader)
 
 
 def operation_of(path: Path) -> Callable[..., Any]:

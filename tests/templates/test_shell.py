@@ -5,11 +5,10 @@ import sys
 from pathlib import Path
 
 import pytest
-import yaml
 
 from facts.as_owner import AS_OWNER
 from tests.support import harness
-from tests.support.cases import CASES, operation_of
+from tests.support.cases import CASES, operation_of, read_case
 from tests.support.clusters import ROOT
 from tests.support.rendered import texts
 
@@ -40,10 +39,10 @@ INTENDED = {
 
 def test_shellcheck_accepts_the_commands_of_facts_and_operations(tmp_path: Path) -> None:
     facts = {path.parent: path for path in (ROOT / "tests/facts/cases").glob("*/*.yaml")}
-    commands = {yaml.safe_load(path.read_text()).get("command", "") for path in facts.values()}
+    commands = {read_case(path).get("command", "") for path in facts.values()}
     commands = {AS_OWNER * ("owner_of" in each) + each for each in commands}  # cases leave it out
     for path in CASES:
-        case = yaml.safe_load(path.read_text())
+        case = read_case(path)
         if case.get("commands"):
             outcome = harness.run(operation_of(path), case)
             commands |= {command.get_raw_value() for command in outcome.commands}
