@@ -96,7 +96,8 @@ def test_a_second_run_is_refused_until_the_first_has_ended(cluster: None) -> Non
     )  # fmt: skip
     try:  # without -y, it waits for Enter
         holder = f"(process {first.pid})"
-        bed.wait_until("the lock", lambda: holder in bed.on("node1", "cat /run/pgha.lock"), 60)
+        lock = "cat /run/pgha.lock"  # missing until the first run after a host has started
+        bed.wait_until("the lock", lambda: holder in bed.on("node1", lock, check=False), 60)
         for arguments in ((), ("--limit", "haproxy")):
             assert "another run is changing this cluster: deploy.py, started by" in refused(
                 *arguments

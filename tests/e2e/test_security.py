@@ -223,8 +223,8 @@ def test_pg_hba_authenticates_everyone_and_lists_single_hosts(deployed: None) ->
         assert {rule[2] for rule in rules if rule[0] == "hostssl"} == {"255.255.255.255"}
         assert {rule[4] for rule in rules} == {""}
         methods = [rule[3] for rule in rules if "postgres" in rule[1].split(",")]
-        # Over the socket, and from each HAProxy host.
-        assert methods == ["peer", "reject", "reject"]
+        # Over the socket, from each HAProxy host, and from 127.0.0.1.
+        assert methods == ["peer", "reject", "reject", "reject"]
 
 
 def test_roles_have_only_the_privileges_that_they_need(deployed: None) -> None:

@@ -153,7 +153,7 @@ def test_etcd_members_restart_one_at_a_time(cluster: None) -> None:
     [
         ("patroni_retry_timeout=9", "patroni_loop_wait + 2 * patroni_retry_timeout (21 s)"),
         ("patroni_tll=30", "Did you mean patroni_ttl?"),
-        ("postgresql_version=12", "17 to 19"),
+        ("postgresql_version=12", "15 to 19"),
     ],
 )
 def test_invalid_settings_are_refused(cluster: None, data: str, message: str) -> None:
