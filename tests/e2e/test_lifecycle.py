@@ -275,7 +275,7 @@ def test_the_primary_leaves_without_an_error_for_pooled_clients(folder: Folder) 
 
 DESTRUCTION = (
     "Stop HAProxy, monitoring", "Stop PostgreSQL", "Set the backups aside", "Delete the data",
-    "Remove the files of the services", "Remove the firewall rules", "Remove the packages",
+    "Remove the firewall rules", "Remove the files of the services", "Remove the packages",
     "Remove the users",
 )  # fmt: skip
 
