@@ -34,7 +34,7 @@ def test_drill_reports_a_crash_of_postgresql(cluster: None, reports: set[Path]) 
     assert "<svg" in html
     for name, secret in bed.secret_lines().items():
         assert secret not in html + document + run.stdout + run.stderr, name
-    assert bed.sql(bed.primary(), "SELECT to_regclass('pgha_drill') IS NULL") == "t"
+    assert bed.sql(bed.primary(), "\\c app\nSELECT to_regclass('pgha_drill') IS NULL") == "t"
 
 
 @pytest.mark.parametrize(

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
+from chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 
@@ -135,6 +136,7 @@ def recreate_replica(node: str) -> str:
 
 def test_a_replica_is_recreated_from_the_repository(cluster: None) -> None:
     """The backup is from an older timeline, whose history file the primary no longer has."""
+    steps.switch_over(bed.TARGET, replicas())  # each one adds a history file
     remove_old = "ls /data/pgdata/pg_wal/*.history | sort | head -n -1 | xargs -r rm"
     bed.on(bed.primary(), remove_old, check=False)
     assert recreate_replica(replicas()[0]) == "pgbackrest"

@@ -12,6 +12,12 @@ from tests.e2e.support.checks import broken, verify
 
 SSHD = "/etc/ssh/sshd_config.d/00-aaa.conf"
 RELOAD = "systemctl reload ssh"
+# A directory of a snapshot cannot be renamed. mv would copy it, and delete the files that etcd has
+# open. The copy can be renamed.
+COPY_ETCD = (
+    "systemctl stop etcd && mv /var/lib/etcd /var/lib/etcd.copy"
+    " && mv /var/lib/etcd.copy /var/lib/etcd && systemctl start etcd"
+)
 SETUPS = {
     "sshd_refuses_postgres": (
         f"echo DenyUsers postgres >{SSHD} && {RELOAD}",
@@ -29,7 +35,7 @@ SETUPS = {
         "/etc/bash.bashrc on node1 prints text",
     ),
     "data_behind_a_link": (
-        "mv /var/lib/etcd /home/etcd && ln -s /home/etcd /var/lib/etcd",
+        f"{COPY_ETCD} && mv /var/lib/etcd /home/etcd && ln -s /home/etcd /var/lib/etcd",
         "rm /var/lib/etcd && mv /home/etcd /var/lib/etcd",
         "etcd_data_dir on node1 is in /home (/home/etcd/pgha)",
     ),

@@ -12,6 +12,7 @@ from typing import Any
 import psycopg
 import pytest
 
+from chaos import steps
 from pgha.systems.versions import Feature
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
@@ -149,9 +150,9 @@ def test_no_write_reaches_a_replica_if_patroni_hangs_when_haproxy_starts(cluster
     # HAProxy checks the members in the order of the inventory. The primary has to fail first.
     if bed.primary() != "node1":
         assert bed.pyinfra("day2/switchover.py", "-y", "--data", "candidate=node1").code == 0
-    hanging, signal = ("node1", "node3"), "systemctl kill --kill-whom=main --signal={} patroni"
+    hanging = ("node1", "node3")
     for node in hanging:
-        bed.on(node, signal.format("STOP"))
+        bed.on(node, f"{steps.KEEP_FROZEN} kill -STOP {steps.PATRONI}")
     try:
         bed.on("haproxy", "systemctl restart haproxy")
         with ThreadPoolExecutor(60) as pool:
@@ -160,8 +161,7 @@ def test_no_write_reaches_a_replica_if_patroni_hangs_when_haproxy_starts(cluster
                 sessions.append(pool.submit(server, bed.RW))
                 time.sleep(0.05)  # new sessions throughout the first three seconds
     finally:
-        for node in hanging:
-            bed.on(node, signal.format("CONT"))
+        steps.THAW(bed.TARGET, hanging)
     # Until its first check, an old HAProxy takes a replica for the primary. It rejects writes.
     has_state = bed.supports("haproxy", Feature.INIT_STATE)
     replicas = {(node, True) for node in bed.NODES if not has_state}

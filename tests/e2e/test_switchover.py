@@ -1,5 +1,6 @@
-"""A switchover moves the primary if the cluster is healthy, and is refused otherwise."""
+"""A switchover moves the primary if all members that answer are healthy, or is refused."""
 
+from chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 
@@ -29,15 +30,33 @@ def test_a_switchover_moves_the_primary_to_the_candidate(cluster: None) -> None:
     assert bed.primary() == new
 
 
-def test_a_switchover_is_refused_while_a_replica_is_down(cluster: None) -> None:
-    primary, lost = bed.primary(), replicas()[0]
+def test_a_switchover_is_refused_while_a_replica_does_not_stream(cluster: None) -> None:
+    primary, behind = bed.primary(), replicas()[0]
+    steps.isolate_from_primary(bed.TARGET, [behind])
+    try:
+        bed.wait_until(
+            "the end of its streaming",
+            lambda: bed.members()[behind]["state"] != "streaming",
+            deadlines.SERVICE_BACK,
+        )
+        run = switchover()
+        assert run.code == 1
+        assert f"cannot switch over: {behind} is not streaming" in run.stderr
+        assert "HINT" in run.stderr
+        assert bed.primary() == primary
+    finally:
+        steps.RECONNECT(bed.TARGET, [behind])
+    bed.wait_until("streaming on the replica", bed.healthy, deadlines.REJOIN)
+
+
+def test_a_switchover_warns_and_continues_while_a_replica_is_down(cluster: None) -> None:
+    old, (lost, *others) = bed.primary(), replicas()
     bed.on(lost, "systemctl stop patroni")
     try:
         run = switchover()
-        assert run.code == 1
-        assert f"cannot switch over: {lost} is not streaming" in run.stderr
-        assert "HINT" in run.stderr
-        assert bed.primary() == primary
+        assert run.code == 0, run.stderr[-4000:]
+        assert f"While {old} is down, commits have no second copy" in run.stderr
+        assert bed.primary() in others
     finally:
         bed.on(lost, "systemctl start patroni")
     bed.wait_until("streaming on the replica", bed.healthy, deadlines.REJOIN)
