@@ -104,6 +104,9 @@ def test_alerts_about_hosts_and_etcd() -> None:
             "systemctl stop prometheus-postgres-exporter",
             "systemctl start prometheus-postgres-exporter",
         ),
+        # The cluster writes to an overlay, which the alerts ignore. Without this service, they
+        # cover all disks, also the one below that overlay.
+        (replica, "systemctl stop pgha-disks", "systemctl start pgha-disks"),
         (replica, "fallocate -l 4G /var/filler", "rm /var/filler"),  # last: it is a short trend
     )
     with ExitStack() as stack:

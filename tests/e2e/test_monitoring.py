@@ -25,6 +25,8 @@ pytestmark = pytest.mark.long
 
 # Four exporters of hosts and services on each database host, and three on each HAProxy host.
 TARGETS = 4 * len(bed.NODES) + 3 * 2 + 1
+# Without a fault, these metrics have no value, so Prometheus does not store their names.
+OF_FAULTS = {"pgha_finding", "pgha_gate_blocked", "pgha_member_hangs"}
 
 
 @pytest.fixture(scope="module")
@@ -47,7 +49,10 @@ def test_every_metric_of_the_alerts_exists(cluster: None) -> None:
     assert len(needed) > 25
 
     def missing() -> set[str]:
-        return needed - {*bed.on(HOST, f"promtool query labels {PROMETHEUS} __name__").splitlines()}
+        stored = bed.on(HOST, f"promtool query labels {PROMETHEUS} __name__").splitlines()
+        exported = bed.on("node1", "cat /var/lib/pgha/metrics/*.prom", check=False)
+        declared = {name for name in OF_FAULTS if f"# TYPE {name} " in exported}
+        return needed - {*stored, *declared}
 
     bed.wait_until("the metrics of all alerts", lambda: not missing(), deadlines.SERVICE_BACK)
 

@@ -86,12 +86,17 @@ def test_it_refuses_to_start_on_a_cluster_that_is_not_ready() -> None:
         connection.execute("SELECT pg_sleep(2)")
         output = pgha("upgrade", "--max-transaction-seconds", "1", status=1)
     assert "a transaction of app on " in output
-    replica = next(name for name in bed.NODES if name != bed.primary())
-    for unit, problem in (("patroni", f"{replica} is unreachable"), ("etcd", f"etcd on {replica}")):
+    primary = bed.primary()
+    replica, other = (name for name in bed.NODES if name != primary)
+    for unit, command, refusal in (
+        ("patroni", "upgrade", f": {replica} is unreachable"),
+        ("patroni", f"reboot {other}", f" while {replica} is down"),
+        ("etcd", "reboot haproxy2", f": etcd on {replica}"),
+    ):
         bed.on(replica, f"systemctl stop {unit}")
-        output = pgha("reboot", "haproxy2", "-y", status=1)
+        output = pgha(*command.split(), "-y", status=1)
         bed.on(replica, f"systemctl start {unit}")
-        assert f"cannot reboot haproxy2: {problem}" in output
+        assert f"cannot {command}{refusal}" in output
         bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
 
 

@@ -23,7 +23,7 @@ def test_replace_every_host() -> None:
     bed.sql(primary, """\\c app
         CREATE TABLE names (name text PRIMARY KEY, code text COLLATE "C" UNIQUE);
         CREATE INDEX in_german ON names (name COLLATE "de-x-icu");""")  # fmt: skip
-    assert "ICU sorts public.in_german in app" in " ".join(pgha("check").split())
+    assert "could change the order of public.in_german in app" in " ".join(pgha("check").split())
     with writing():
         install_forky(first)
         refusal = pgha("deploy", "--replaced-hosts", first, "-y", status=1)
