@@ -143,9 +143,16 @@ def _live_requests(nodes: Mapping[str, Node]) -> dict[str, list[Request]]:
         name: [(EtcdHasLeader, {"url": cluster.etcd_client_url(node.host)})] if node.is_etcd else []
         for name, node in nodes.items()
     }
-    for name in [name for name, node in nodes.items() if node.is_postgres][:1]:
+    for name in _sources(nodes)[:1]:
         requests[name] += _member_requests()
     return requests
+
+
+def _sources(nodes: Mapping[str, Node]) -> list[str]:
+    """Return the database hosts. Leaving ones come last: the others close their ports to them."""
+    staying = {each.name for each in run.cluster().postgres_members}
+    members = (name for name, node in nodes.items() if node.is_postgres)
+    return sorted(members, key=lambda name: name not in staying)
 
 
 def _member_requests() -> list[Request]:
@@ -165,8 +172,8 @@ def _add_outages(found: Survey) -> None:
     if not any(votes) and (voters or any(each.name in down for each in cluster.etcd_members)):
         found.findings.append(states.without_quorum())
     # A host that was never deployed has no CA, so it could not query the others.
-    sources = sorted(found.work, key=lambda name: not found.work[name].cas)
-    source = next((name for name in sources if nodes[name].is_postgres), None)
+    sources = [name for name in _sources(nodes) if name in found.work]
+    source = min(sources, key=lambda name: not found.work[name].cas, default=None)
     imports = {}
     if source:
         members, imports = (read(f, source, **given) for f, given in _member_requests())

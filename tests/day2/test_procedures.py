@@ -186,6 +186,17 @@ def test_a_primary_that_leaves_hands_over_and_loses_its_data_last(script: Script
     )
 
 
+def test_a_removal_continues_when_the_others_have_closed_their_ports(
+    script: Script, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    groups = '{"node1": ["postgres"], "pgbackrest": ["pgbackrest", "etcd"]}'
+    monkeypatch.setenv("PGHA_GROUPS", groups)
+    state = {"leaving": ["@fake/node1"], "stopped": ["node1"], "shut_out": ["node1"]}
+    state["etcd"] = ["node2", "node3", "pgbackrest"]
+    run = script("day2/remove.py", state, leaving="@fake/node1")
+    assert_steps(run, "Forget the hosts that have left: haproxy node2 node3 pgbackrest")
+
+
 def test_a_deploy_with_the_host_ends_its_interrupted_removal(script: Script) -> None:
     forget = f"Forget the hosts that have left: {ALL}"
     assert forget in script("deploy.py", {"leaving": ["@fake/node3"]}).steps

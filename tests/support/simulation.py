@@ -60,6 +60,7 @@ class Simulation:
     + primary: "" if there is none
     + down: the hosts that are unreachable
     + stopped: the members whose Patroni does not run
+    + shut_out: the hosts to which the others have closed their ports
     + updates: the packages for which all hosts have an update
     + upgrade: by member, the state of its part in the major upgrade PLAN
     + versions: by member, that of its data if it is not 18
@@ -72,6 +73,7 @@ class Simulation:
     primary: str = "node2"
     down: list[str] = field(default_factory=list)
     stopped: list[str] = field(default_factory=list)
+    shut_out: list[str] = field(default_factory=list)
     etcd: list[str] = field(default_factory=lambda: [*NODES])
     updates: list[str] = field(default_factory=list)
     upgrade: dict[str, str] = field(default_factory=dict)
@@ -99,7 +101,9 @@ class Simulation:
 
     # --- facts: each method has the name of its class -----------------------------------------
 
-    def PatroniStatus(self, _: str, urls: dict[str, str]) -> list[PatroniMember]:
+    def PatroniStatus(self, host: str, urls: dict[str, str]) -> list[PatroniMember]:
+        if host in self.shut_out:
+            return [PatroniMember(name, "replica", "unreachable") for name in urls]
         return [self._member(name.removeprefix(PREFIX)) for name in urls]
 
     def PatroniCluster(self, _: str, **__: Any) -> list[PatroniMember]:
