@@ -150,6 +150,8 @@ USES = {
 OWN_REFUSALS = {
     ("psql", "no primary"): "there is no primary",
     ("psql", "primary down"): "there is no primary; could not log in to @fake/node2",
+    ("switchover --force", "no primary"): "cannot switch over: no primary is running",
+    ("switchover --force", "primary down"): "cannot switch over: no primary is running",
     ("restart", "way back"): "Patroni on @fake/node3 does not answer",
     ("reinit", "way back"): "Patroni on @fake/node3 does not answer",
     ("reboot", "replica down"): "cannot reboot @fake/node3 while @fake/node1 is down",
