@@ -14,7 +14,7 @@ from tests.testbed.engine import docker, say
 from tests.testbed.hosts import STATE, Host
 from tests.testbed.image import SNAPSHOT_IMAGE
 
-# After that, the checks would find old backups, and timers would catch up on them at each start.
+# After that, the checks would find old backups.
 MAX_AGE_SECONDS = 12 * 3600
 # A directory of an image cannot be renamed, so PostgreSQL could not drop a slot of the snapshot.
 COPY_SLOTS = """test -d /data/pgdata/pg_replslot || exit

@@ -28,7 +28,9 @@ SOURCES = (
 )  # fmt: skip
 BUILDERS = ("states.py", "sites.py", "folder.py", "firewalls.py")
 ONE_NODE = {"PGHA_NODES": "1", "PGHA_SHARED": "1"}
-STOP_REPLICA = "test ! -e /data/pgdata/standby.signal || systemctl stop patroni; apt-get clean"
+# With their stamps, timers would catch up on a missed backup at each start of the snapshot.
+BEFORE_SNAPSHOT = """test ! -e /data/pgdata/standby.signal || systemctl stop patroni
+apt-get clean; rm -f /var/lib/systemd/timers/stamp-*"""
 
 
 def wait_healthy() -> None:
@@ -149,11 +151,21 @@ def enter(state: State) -> None:
         enter(state.parent) if state.parent else enter_bare(True, **state.environment)
         bed.select(state.environment)
         state.build()
-        with ThreadPoolExecutor() as pool:  # the primary stops last, so that it stays the primary
-            [*pool.map(lambda host: bed.on(host, STOP_REPLICA, check=False), bed.HOSTS)]
+        _settle()
         snapshots.take(bed.NAME, name, version, hosts)
     snapshots.start(bed.NAME, name, hosts)
     state.wait()
+
+
+def _settle() -> None:
+    """Wait for the first checks of the backups: a shutdown would record them as failed."""
+    jobs = "systemctl list-jobs --no-legend 'pgha-*'"
+    bed.wait_until(
+        "the end of the first checks", lambda: not any(bed.on(host, jobs) for host in bed.HOSTS),
+        deadlines.DEPLOY,
+    )  # fmt: skip
+    with ThreadPoolExecutor() as pool:  # the primary stops last, so that it stays the primary
+        [*pool.map(lambda host: bed.on(host, BEFORE_SNAPSHOT, check=False), bed.HOSTS)]
 
 
 @cache
