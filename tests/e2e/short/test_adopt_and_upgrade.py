@@ -57,7 +57,9 @@ def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
         pgha("upgrade", "--major", str(version), "--confirm", "shop", folder=folder)
         pooled.wait_for_write()
     configure(folder, postgresql_version=version)
-    assert "checks passed" in pgha("upgrade", "--keep", "-y", folder=folder)
+    checks = pgha("upgrade", "--keep", "-y", folder=folder)
+    assert "checks passed" in checks
+    assert "not updated: pg_stat_statements" not in checks
     for node in bed.NODES:
         assert bed.sql(node, "SHOW server_version_num").startswith(str(version))
         assert_nothing_is_lost(node, pooled)

@@ -57,6 +57,8 @@ def deploy(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         patroni.members.wait_healthy(node=new)
     _back_up(new, secrets, plan.primary)
     _apply_settings(new, secrets, plan.primary, is_upgraded)
+    if node.name == plan.primary:
+        members.update_statements(node=new)
     if is_upgraded:
         members.remove_files(node=new)
     wait_for_all()

@@ -3,13 +3,16 @@
 While clients wait, the members need nothing from this run: pgha/agents/upgrade/ has their steps.
 """
 
+import re
+
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
+from facts.postgresql import OutdatedExtensions
 from facts.services import LastRun
 from facts.upgrades import MajorProgress
-from operations import Commands, operation
+from operations import Commands, operation, postgresql
 from operations.patroni import wal_directory
 from operations.pgbouncer import PAUSE_UNIT
 from operations.procedures import switchover
@@ -21,9 +24,16 @@ from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeState
 from pgha.secrets import Secrets
+from pgha.sql import SHARED
+from pgha.systems.extensions import STATEMENTS
 from pgha.tasks import command
 
 START = f"systemctl daemon-reload && systemctl enable {UNIT} && sync && systemctl start {UNIT}"
+# The update fails if a user's view depends on the extension. That must not stop the upgrade.
+UPDATE_STATEMENTS = (
+    f"DO $$BEGIN IF NOT pg_is_in_recovery() THEN ALTER EXTENSION {STATEMENTS} UPDATE; END IF;"
+    " EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END$$;"
+)
 
 
 def progress_of(name: str, node: Node) -> UpgradeState:
@@ -139,6 +149,16 @@ def _remove_command(node: Node) -> StringCommand:
         "&& rm -f", scripts.UNIT_FILE, scripts.SCRIPT, scripts.PG_UPGRADE, scripts.PASSFILE,
         f"&& systemctl daemon-reload && rm -rf {WORK} /run/pgha-upgrade",
     )  # fmt: skip
+
+
+@operation("Update pg_stat_statements")
+def update_statements(node: Node) -> Commands:
+    """Update the extension that every deploy creates; `pgha check` would warn of its version."""
+    outdated = read(OutdatedExtensions, fresh=True, **node.server) or []
+    if any(re.match(rf"{STATEMENTS} \S+ in {SHARED} ", each) for each in outdated):
+        yield postgresql.sql(node, [UPDATE_STATEMENTS])
+    else:
+        host.noop("it is up to date")
 
 
 @operation("Note that the upgrade is finished")
