@@ -50,7 +50,10 @@ CHECKS = (
     Check("zone", "postgres", "first", placement.collect_zone, placement.zone, is_optional=True),
     Check("delay", "postgres", "all", placement.collect_delay, placement.delay, is_optional=True),
     Check("unfinished", "", "all", unfinished.collect, unfinished.evaluate, is_optional=True),
-    Check("site", "postgres", "first", site.collect, site.evaluate, is_optional=True),
+    Check(
+        "site", "postgres", "first", site.collect, site.evaluate,
+        is_optional=True, patience=site.patience,
+    ),
     Check("parameters", "postgres", "all", postgresql.collect_parameters, postgresql.parameters),
     Check(
         "tablespaces", "postgres", "first", postgresql.collect_tablespaces, postgresql.tablespaces,

@@ -13,6 +13,11 @@ from pgha.sites import site_report
 HINT = 'See "A site does not follow" in docs/sites.md.'
 
 
+def patience(cluster: Cluster) -> float:
+    """Return the seconds that a slow link gets for the WAL segment that `archiving` switches."""
+    return 2 * site_report.MAX_LAG_SECONDS if cluster.other else 0
+
+
 def collect(node: Node, secrets: Secrets) -> object:
     if not node.cluster.other:
         return NOTHING

@@ -4,12 +4,14 @@ import os
 import subprocess
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 from facts.sites import Sites
-from operations import haproxy
+from operations import checks, haproxy
 from operations.checks import site as check
+from operations.checks.result import Findings
 from operations.pgbackrest import hosts
 from pgha import sites
 from pgha.agents.site_guard.lag import Lag
@@ -138,3 +140,17 @@ def test_check(other, lag, status, evidence):
     outcome = check.evaluate(FIRST, Sites(trusting("primary", THEIRS), other, lag), OWN)
     assert outcome.status == status
     assert evidence in outcome.evidence
+
+
+def test_the_check_waits_for_the_segment_that_the_checks_have_switched():
+    own, other = trusting("primary", THEIRS), trusting("standby_leader", OWN)
+    lags = [Lag([(1, 8), (16, 1 << 24)], 8), Lag([(20, 1 << 24)], 1 << 24)]
+    (row,) = (each for each in checks.CHECKS if each.name == "site")
+    row = replace(row, collect=lambda *_: (Sites(own, other, lags.pop(0)), OWN))
+    findings = Findings(dict)
+    case = {"cluster": {"cluster_standby": "../lyon"}}
+    with patch("operations.checks.time.sleep"):
+        harness.run(
+            checks.run_checks, case | {"arguments": {"checks": [row], "findings": findings}}
+        )
+    assert check.evaluate(FIRST, *findings["site"]["node1"]).status == "ok"
