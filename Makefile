@@ -7,7 +7,7 @@ BIN := .venv/bin
 # Container images often set this. Each of the tests' many processes would compile all modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help setup cluster demo docs test lint unit test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
+.PHONY: help setup cluster demo docs test lint unit unit-slow test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-el10 test-all \
     bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
@@ -33,7 +33,7 @@ cluster: .venv/ready  ## create clusters/NAME with an inventory and settings: ma
 demo: .venv/ready  ## deploy a cluster on six containers and check it (about five minutes)
 	@$(BIN)/python -m tests.testbed.demo
 
-test: lint unit short  ## run what must pass before a change lands (about 25 minutes)
+test: lint unit unit-slow short  ## run what must pass before a change lands (about 25 minutes)
 
 lint: .venv/ready docs  ## check style, types, words and links
 	$(BIN)/ruff check .
@@ -49,9 +49,16 @@ docs: .venv/ready  ## write the documentation as a site to site/, and check its 
 FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
     tests/operations/test_site_folders.py
 
-unit: .venv/ready $(BIN)/promtool  ## run the tests that need no hosts
+# These search through many cases, or have other programs check the generated files.
+SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
+    pgha/agents/test_failover_model pgha_cli/test_cluster_folder templates/test_alerts templates/test_shell)
+
+unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (two minutes)
 	$(BIN)/pytest -q $(FACT_TESTS)
-	$(BIN)/pytest -q -n auto -m "not e2e" $(FACT_TESTS:%=--ignore=%)
+	$(BIN)/pytest -q -n auto $(patsubst %,--ignore=%,tests/e2e $(FACT_TESTS) $(SLOW_TESTS))
+
+unit-slow: .venv/ready $(BIN)/promtool  ## run the other tests that need no hosts (two minutes)
+	$(BIN)/pytest -q -n auto $(SLOW_TESTS)
 
 test-matrix: .venv/ready  ## run every command in every state of a simulated cluster (five minutes)
 	PGHA_MATRIX=whole $(BIN)/pytest -q -n auto tests/day2/test_matrix.py
@@ -168,7 +175,7 @@ test-el10: export PGHA_BASE = el10
 test-el8 test-el9 test-el10: .venv/ready
 	$(call on_containers,-m el tests/e2e)
 
-test-all: lint unit  ## run every module and system, or some: SUITES="sites el8"; it can be resumed
+test-all: lint unit unit-slow  ## run every module and system, or some: SUITES="sites el8"; it can be resumed
 	$(BIN)/python -m tests.testbed build --hardened
 	@$(BIN)/python -m tests.suites $(SUITES)
 	@PGHA_TESTBED=pgha-test $(BIN)/python -m tests.testbed down >/dev/null

@@ -1,6 +1,6 @@
 """Every task in every condition of a simulated cluster, by the command that users type.
 
-The cells come from the table of tasks. `make unit` runs each task and each condition at least once,
+The cells come from the table of tasks. `make test` runs each task and each condition at least once,
 and `make test-matrix` runs all cells.
 """
 
