@@ -23,6 +23,7 @@ class World:
     """A host and etcd. A directory holds the system identifier of its data.
 
     + fault, at: what happens at which action
+    + replayed: the position of the replicas; the primary's last checkpoint begins at 9
     """
 
     fault: str = ""
@@ -35,6 +36,7 @@ class World:
     patroni: bool = True
     is_enabled: bool = True
     revision: int = 1
+    replayed: int = 10
 
     def __post_init__(self) -> None:
         for name, value in {SYSTEM: OLD, LOCK: "node1", CONFIG: "{}"}.items():
@@ -118,7 +120,7 @@ class World:
                 paths[path] = ""
             case ["curl", _]:
                 return 0, json.dumps(
-                    {"pause": self.read().is_paused, "xlog": {"replayed_location": 10}}
+                    {"pause": self.read().is_paused, "xlog": {"replayed_location": self.replayed}}
                 )
         return 0, ""
 
@@ -206,6 +208,16 @@ def test_no_upgrade_is_committed_after_patroni_was_resumed_or_has_another_primar
         assert not primary.run(member)
         assert (world.keys[SYSTEM].value, world.paths["data"]) == (OLD, OLD)
         assert world.postgres is False, "Patroni decides whether it starts"
+
+
+@pytest.mark.parametrize(
+    "world",
+    [World(replayed=9), World(notes={"pools": "busy"}), World(notes={})],
+    ids=["the way back lacks WAL", "a pool is not paused", "the run has ended"],
+)
+def test_the_old_version_stays_if_the_others_are_not_ready(world: World) -> None:
+    assert not primary.run(FakeMember(world, "node1"))
+    assert (world.keys[SYSTEM].value, world.paths["data"], world.postgres) == (OLD, OLD, True)
 
 
 def test_an_upgrade_that_is_taken_back_starts_the_primary_before_it_resumes_patroni() -> None:
