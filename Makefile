@@ -53,7 +53,7 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
 SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
     pgha/agents/test_failover_model pgha_cli/test_cluster_folder templates/test_alerts templates/test_shell)
 
-unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (two minutes)
+unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (three minutes)
 	$(BIN)/pytest -q $(FACT_TESTS)
 	$(BIN)/pytest -q -n auto $(patsubst %,--ignore=%,tests/e2e $(FACT_TESTS) $(SLOW_TESTS))
 
@@ -111,7 +111,7 @@ test-lifecycle: .venv/ready  ## grow a cluster from one host to five, shrink it 
 	$(call on_containers,--exitfirst $(LIFECYCLE_TESTS))
 
 test-sites: export PGHA_TESTBED = pgha-test
-test-sites: .venv/ready  ## add a second site, change between both, and lose one (an hour)
+test-sites: .venv/ready  ## add a second site, change between both, and lose one (over an hour)
 	$(call on_containers,--exitfirst -rP $(SITE_TESTS))
 
 test-vm: export PGHA_TESTBED = pgha-test
