@@ -33,7 +33,7 @@ cluster: .venv/ready  ## create clusters/NAME with an inventory and settings: ma
 demo: .venv/ready  ## deploy a cluster on six containers and check it (about five minutes)
 	@$(BIN)/python -m tests.testbed.demo
 
-test: lint unit unit-slow short  ## run what must pass before a change lands (about 25 minutes)
+test: lint unit unit-slow short  ## run what must pass before a change lands (about half an hour)
 
 lint: .venv/ready docs  ## check style, types, words and links
 	$(BIN)/ruff check .

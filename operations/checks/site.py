@@ -14,7 +14,7 @@ HINT = 'See "A site does not follow" in docs/sites.md.'
 
 
 def patience(cluster: Cluster) -> float:
-    """Return the seconds that a slow link gets for the WAL segment that `archiving` switches."""
+    """Return how long a lag may last: the check `archiving` sends a whole segment of WAL."""
     return 2 * site_report.MAX_LAG_SECONDS if cluster.other else 0
 
 

@@ -14,7 +14,7 @@ CASES = sorted(FOLDER.glob("*/*.yaml"))
 
 
 def read_case(path: Path) -> Any:
-    """Return the case of an operation or a fact. PyYAML's parser in C is ten times as fast."""
+    """Return the case of an operation or a fact. PyYAML's parser in C is faster."""
     return yaml.load(path.read_text(), yaml.CSafeLoader)
 
 
