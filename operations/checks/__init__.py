@@ -83,7 +83,7 @@ CHECKS = (
     Check(
         "wal_gaps", "pgbackrest", "first", archive.collect_segments, archive.wal_gaps,
         # Segments are pushed in parallel, so a later one may arrive first.
-        patience=lambda _: 5,
+        patience=lambda *_: 5,
     ),
     Check("backup", "pgbackrest", "first", backups.collect, backups.backup),
     Check("backup_verify", "pgbackrest", "first", backups.collect_results, backups.backup_verify),
@@ -139,10 +139,10 @@ def run_checks(node: Node, secrets: Secrets, checks: Sequence[Check], findings: 
 
 def _collect(check: Check, node: Node, secrets: Secrets) -> Any:
     """Return what a check needs; if it would fail, read that again until its patience ends."""
-    end = time.monotonic() + check.patience(node.cluster)
+    began = time.monotonic()
     while True:
         facts = check.collect(node, secrets)
-        if time.monotonic() >= end:
+        if time.monotonic() >= began + check.patience(node.cluster, facts):
             return facts
         outcome = check.evaluate(node.cluster, *facts)
         if outcome is None or outcome.status != "failed":

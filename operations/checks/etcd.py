@@ -16,7 +16,7 @@ Facts = tuple[
 ]
 
 
-def patience(cluster: Cluster) -> float:
+def patience(cluster: Cluster, _: object) -> float:
     """Return the seconds of some elections: during one, etcd has no leader and commits nothing.
 
     An election takes one to two timeouts, unless votes are split.

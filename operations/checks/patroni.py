@@ -22,7 +22,7 @@ Views = Mapping[str, View | None]
 """By REST URL, how each member sees the cluster; None for a member that does not answer."""
 
 
-def patience(cluster: Cluster) -> float:
+def patience(cluster: Cluster, _: object) -> float:
     """Return the seconds of two loops: Patroni updates some states only once per loop."""
     return 2 * cluster.patroni.loop_wait
 

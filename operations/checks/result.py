@@ -47,7 +47,8 @@ class Check:
     + is_optional: leave the check out of the report when no host found anything
     + is_advisory: it is about applications, so it only warns at the end of an upgrade or restore
     + unit: the systemd unit whose last error explains a failure
-    + patience: for the scope "first", how many seconds a failure may last before it counts
+    + patience: for the scope "first", how many seconds a failure may last before it counts; called
+      with the Cluster and what `collect` has returned
     """
 
     name: str
@@ -58,7 +59,7 @@ class Check:
     is_optional: bool = False
     is_advisory: bool = False
     unit: str = ""
-    patience: Callable[[Cluster], float] = lambda _: 0
+    patience: Callable[[Cluster, Any], float] = lambda *_: 0
 
 
 NOTHING = object()

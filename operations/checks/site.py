@@ -1,11 +1,13 @@
 """One of two sites accepts writes, and the other one could take over."""
 
 from collections.abc import Sequence
+from typing import Any
 
 from facts.sites import Sites
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.patroni.site import missing_slots, read_sites
 from pgha import sites
+from pgha.agents.site_guard.lag import Lag
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
 from pgha.sites import site_report
@@ -13,9 +15,15 @@ from pgha.sites import site_report
 HINT = 'See "A site does not follow" in docs/sites.md.'
 
 
-def patience(cluster: Cluster) -> float:
-    """Return how long a lag may last: the check `archiving` sends a whole segment of WAL."""
-    return 2 * site_report.MAX_LAG_SECONDS if cluster.other else 0
+def patience(cluster: Cluster, facts: Any) -> float:
+    """Return how long a lag may last: the check `archiving` sends a whole segment of WAL.
+
+    Any other problem, such as a lost site, counts at once.
+    """
+    found = facts[0] if cluster.other else None
+    if found is None or site_report.problems(cluster, found.own, found.other, Lag()):
+        return 0
+    return 2 * site_report.MAX_LAG_SECONDS
 
 
 def collect(node: Node, secrets: Secrets) -> object:

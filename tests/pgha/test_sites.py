@@ -142,15 +142,18 @@ def test_check(other, lag, status, evidence):
     assert evidence in outcome.evidence
 
 
-def test_the_check_waits_for_the_segment_that_the_checks_have_switched():
+@pytest.mark.parametrize(
+    ("first", "status"), [(trusting("standby_leader", OWN), "ok"), (LOST, "failed")]
+)
+def test_the_check_waits_for_a_lag_but_not_for_a_lost_site(first, status):
     own, other = trusting("primary", THEIRS), trusting("standby_leader", OWN)
-    lags = [Lag([(1, 8), (16, 1 << 24)], 8), Lag([(20, 1 << 24)], 1 << 24)]
+    readings = [(first, Lag([(1, 8), (16, 1 << 24)], 8)), (other, Lag([(20, 1 << 24)], 1 << 24))]
     (row,) = (each for each in checks.CHECKS if each.name == "site")
-    row = replace(row, collect=lambda *_: (Sites(own, other, lags.pop(0)), OWN))
+    row = replace(row, collect=lambda *_: (Sites(own, *readings.pop(0)), OWN))
     findings = Findings(dict)
     case = {"cluster": {"cluster_standby": "../lyon"}}
     with patch("operations.checks.time.sleep"):
         harness.run(
             checks.run_checks, case | {"arguments": {"checks": [row], "findings": findings}}
         )
-    assert check.evaluate(FIRST, *findings["site"]["node1"]).status == "ok"
+    assert check.evaluate(FIRST, *findings["site"]["node1"]).status == status
