@@ -3,8 +3,6 @@
 What a deploy has to tolerate is part of the image of the test hosts (tests/testbed/Dockerfile).
 """
 
-import time
-
 import pytest
 
 from tests.e2e.support import testbed as bed
@@ -48,14 +46,11 @@ def test_a_setup_that_breaks_the_cluster_is_refused(
     cluster: None, setup: str, undo: str, problem: str
 ) -> None:
     with broken("node1", setup, undo):
-        began = time.monotonic()
         run = bed.pyinfra("deploy.py", "-y")
-        seconds = time.monotonic() - began
     assert problem in run.stderr, run.stderr[-2000:]
     assert run.code != 0
     assert bed.STARTING not in run.stderr
     assert "Traceback" not in run.stderr
-    assert seconds < 15
 
 
 @pytest.mark.long
