@@ -29,10 +29,12 @@ from pgha.systems.extensions import STATEMENTS
 from pgha.tasks import command
 
 START = f"systemctl daemon-reload && systemctl enable {UNIT} && sync && systemctl start {UNIT}"
-# The update fails if a user's view depends on the extension. That must not stop the upgrade.
+# The update fails if a user's view depends on the extension, and waits for a transaction that has
+# read it. Neither must stop the upgrade.
 UPDATE_STATEMENTS = (
-    f"DO $$BEGIN IF NOT pg_is_in_recovery() THEN ALTER EXTENSION {STATEMENTS} UPDATE; END IF;"
-    " EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END$$;"
+    "SET lock_timeout = '5s';"
+    f" DO $$BEGIN IF NOT pg_is_in_recovery() THEN ALTER EXTENSION {STATEMENTS} UPDATE; END IF;"
+    " EXCEPTION WHEN dependent_objects_still_exist OR lock_not_available THEN NULL; END$$;"
 )
 
 
