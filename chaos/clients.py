@@ -60,6 +60,7 @@ def load(plan: LoadPlan, file: Path) -> Iterator[LoadResult]:
     create = f"CREATE TABLE {plan.table} (id bigint PRIMARY KEY)"
     _query(plan, f"DROP TABLE IF EXISTS {plan.table}; {create}")
     with file.open("w") as output:
+        # A process of its own, so that nothing in a test delays the clients.
         process = subprocess.Popen(
             [sys.executable, "-m", "chaos.load"],
             cwd=ROOT, stdin=subprocess.PIPE, stdout=output, text=True,

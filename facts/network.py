@@ -62,6 +62,7 @@ class InterfaceOf(Fact[str | None]):
 # Identifies the server that a client reaches.
 SERVER = "select 'answer', host(inet_server_addr()), inet_server_port(), pg_is_in_recovery()"
 # A transaction that writes to WAL and changes no data.
+# It needs no table in the user's database, and a replica refuses it.
 WRITE = "select 'written', pg_logical_emit_message(true, 'pgha', 'check')"
 
 

@@ -14,6 +14,7 @@ from pgha.systems.logs import Cause, last_cause
 
 # The instance shares nothing with the cluster. Its memory is compared with the host's instead of
 # allocated, because the real instance is running, too.
+# `postgres -C` could not replace this instance, since it loads no libraries.
 ISOLATED = {
     "listen_addresses": "",
     "unix_socket_directories": "/tmp",  # noqa: S108  # a private one, see PrivateTmp

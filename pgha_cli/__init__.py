@@ -6,5 +6,6 @@ modules of other programs. In a checkout, they are beside this package.
 
 from pathlib import Path
 
+# As a top-level package, an installed `operations` would hide that of a checkout from pyinfra.
 _installed = Path(__file__).parent / "project"
 PROJECT = _installed if _installed.is_dir() else Path(__file__).resolve().parents[1]

@@ -56,6 +56,7 @@ def run(
     error, status = None, 0
     with log, redirect_stderr(log):
         try:
+            # A second process would start more slowly, and show its progress only in a log.
             pyinfra_command.main(
                 [
                     str(inventory), str(PROJECT / script), f"--config={PROJECT / 'config.py'}",

@@ -78,6 +78,7 @@ def needed(node: Node) -> list[str]:
     return [
         *node.platform.packages(
             node.host.groups,
+            # Installing chrony would remove systemd-timesyncd, and with it the host's time servers.
             with_chrony=not node.keeps_time,
             extensions=to_install(node.cluster.extensions, node.cluster.postgresql.packages),
             exporters=node.cluster.exporters(node.host),

@@ -88,6 +88,7 @@ def options_by_number(cluster: Cluster, secrets: Secrets) -> dict[int, dict[str,
         number: {
             **access(repository, secrets, repository.name),
             # Any moment of the last `retention_days` can be restored. WAL expires with its backups.
+            # A number of backups would not say how far back a restore can go.
             "retention-full-type": "time",
             "retention-full": repository.retention_days,
             # Store small files together, and only the changed blocks of changed files.

@@ -162,6 +162,7 @@ def add_hardware(node: Node, own: Record) -> Node:
         node = replace(node, hardware=readable(read(HostHardware, path=path), "the hardware"))
     known = [found for found in measured if found]
     if known and (len(known) == len(members) or hardware is None):
+        # Each of these members can become the primary, so the parameters must fit the smallest.
         hardware = settled(smallest(known), hardware)
     return replace(node, cluster=replace(node.cluster, hardware=hardware))
 

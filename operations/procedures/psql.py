@@ -83,6 +83,7 @@ class Tools:
         """Start a script as the user postgres. The password is the first line of its stdin."""
         start = f"{USUAL}; IFS= read -r PGPASSWORD; export PGPASSWORD LC_ALL=C; set -o pipefail"
         words, pipe = ("bash", "-c", f"{start}; {script}"), subprocess.PIPE
+        # Not through pyinfra: a comparison holds a snapshot on each side, so sessions stay open.
         process = sessions.start(self.host, words, stdout=pipe, stderr=pipe)
         _write(process, password)
         return process

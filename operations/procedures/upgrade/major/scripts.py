@@ -22,6 +22,7 @@ from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 PG_UPGRADE, SCRIPT = "/usr/local/bin/pgha-pg-upgrade", "/usr/local/sbin/pgha-upgrade"
 UNIT_FILE, PASSFILE = f"/etc/systemd/system/{UNIT}", "/etc/pgha/upgrade.pgpass"
 # In the primary's data directory: replicas read it as pg_rewind would, with that role's privileges.
+# They cannot copy it over SSH, since database hosts cannot log in to each other.
 BUNDLE = "pgha-upgrade.tar.gz"
 LOG = "pgha-upgrade.log"  # of the last pg_upgrade that has failed, in the home of postgres
 
