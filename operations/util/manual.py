@@ -13,7 +13,9 @@ MOVED = {"databases": "cdc", "growing": "hosts", "leaving": "hosts", "maintenanc
 
 
 def pages() -> dict[str, Path]:
-    return {path.stem: path for path in sorted(FOLDER.glob("*.md"))}
+    """Return the files by name, such as "restore" or "figures/backups"."""
+    paths = sorted(FOLDER.rglob("*.md"))
+    return {path.relative_to(FOLDER).with_suffix("").as_posix(): path for path in paths}
 
 
 def with_commands(message: str) -> str:
@@ -29,7 +31,8 @@ def text(page: str, heading: str = "") -> str:
     + page: its name, or a link as pages and alerts have them
     """
     name, _, anchor = page.partition("#")
-    path, wanted = pages().get(Path(name).stem.lower()), heading or anchor
+    link, wanted = Path(name.lower()), heading or anchor
+    path = pages().get(f"{link.parent.name}/{link.stem}") or pages().get(link.stem)
     if path is None:
         raise ClusterError(f"the manual has no page {name!r}", "`pgha docs` lists the pages.")
     content = path.read_text(encoding="utf-8")
@@ -41,10 +44,14 @@ def text(page: str, heading: str = "") -> str:
     headings = re.finditer(r"^(##+) (.+)", content, re.MULTILINE)
     matching = [each for each in headings if _letters(wanted) in _letters(each[2])]
     if not matching:
-        hint = f"`pgha docs {path.stem}` shows the whole page."
+        hint = f"`pgha docs {name}` shows the whole page."
         raise ClusterError(f"this page has no heading {wanted!r}", hint)
     best = min(matching, key=lambda each: len(each[2]))
     return re.split(rf"\n#{{2,{len(best[1])}}} ", content[best.start() :])[0]
+
+
+def title(page: str) -> str:
+    return next(line[2:] for line in text(page).splitlines() if line.startswith("# "))
 
 
 def _letters(heading: str) -> str:

@@ -155,5 +155,4 @@ def docs(page: str | None, heading: Sequence[str]) -> None:
     if page:
         click.echo_via_pager(manual.text(page, " ".join(heading)))
         return
-    titles = [(name, manual.text(name).partition("\n")[0].lstrip("# ")) for name in manual.pages()]
-    click.echo("\n".join(table(titles)))
+    click.echo("\n".join(table([(name, manual.title(name)) for name in manual.pages()])))

@@ -20,6 +20,11 @@ def test_a_section_is_found_by_its_words_or_its_link() -> None:
     assert "\n## " not in section
 
 
+def test_a_page_in_a_folder_is_not_taken_for_its_namesake() -> None:
+    assert manual.text("figures/backups.md") != manual.text("../backups.md")
+    assert manual.title("contributors/decisions") == "Decisions"
+
+
 @pytest.mark.parametrize("page", ["../README", "etcd#no-such-words"])
 def test_what_the_manual_lacks_is_refused(page: str) -> None:
     with pytest.raises(ClusterError, match="has no"):

@@ -5,6 +5,7 @@ import click
 from operations.procedures.importing import fence, replication, schema
 from operations.procedures.importing.move import END_FORMER, Move
 from operations.procedures.psql import SessionError
+from operations.util import manual
 from operations.util.screen import confirm, step
 from pgha.errors import ClusterError
 from pgha.sql import name_of
@@ -74,10 +75,11 @@ def _has_source(move: Move) -> bool:
     try:
         move.source.session.run(END_FORMER.format(move.state.name))
     except SessionError as error:
-        click.echo(
+        problem = (
             f"Could not connect to {error.problem}\nIf it still exists, it keeps {move.state.name},"
             ' whose slot can fill its disk: see "Clean up by hand" in docs/moving-in.md.'
         )
+        click.echo(manual.with_commands(problem))
         confirm("Only the cluster is cleaned up")
         return False
     return True
