@@ -11,7 +11,7 @@ cluster_client_networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]
 # A commit waits for:
 #   quorum   One replica, so a failover loses no commits. If no replica is available, the primary
 #            continues alone, and its host has the only copy of new commits.
-#   strict   One replica, always. If no replica is available, writes stop.
+#   strict   One replica or other receiver of WAL. If none is available, writes stop.
 #   async    Nothing. A failover can lose the latest commits.
 cluster_durability = "quorum"
 # Replicas replace a primary that none of them has reached for 15 % of patroni_ttl (3 s). With False
@@ -47,7 +47,7 @@ postgresql_data_dir = "/data/pgdata"        # If it is a mount point, the data i
 postgresql_wal_dir = None                   # WAL is kept here, on a disk of its own.
 postgresql_min_free_mib = 2048              # Deploys refuse a new host with less free disk space.
 postgresql_max_slot_wal_keep_mib = 4096     # A replication slot retains at most this much WAL.
-# Each member verifies all its pages at these times: an OnCalendar expression, or "" for never.
+# Each member verifies all its pages at these times, given as an OnCalendar expression.
 postgresql_verify_schedule = "Thu 03:00"
 postgresql_verify_mib_per_second = 50       # It reads all data twice, at most this fast.
 # Your parameters for postgresql.conf are merged with these defaults; None removes one. Unless you

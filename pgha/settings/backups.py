@@ -29,9 +29,7 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
     repositories: tuple[AnyRepository, ...] = Field(
         description='a list as in "Add a repository" in docs/backups.md, or []'
     )
-    process_max: int | None = Field(
-        ge=1, le=999, description="1 to 999 processes, or None for half of the cores"
-    )
+    process_max: int | None = Field(ge=1, le=999, description="1 to 999 processes, or None")
     check_schedule: Calendar
     verify_schedule: OptionalCalendar
     restore_test_schedule: Calendar

@@ -47,8 +47,12 @@ class General(Component, prefix="cluster_", effect=Effect.RELOAD):
     primary_zone: Annotated[Zone | None, Effect.PRIMARY] = Field(
         description='the "zone" of a database host, or None'
     )
-    standby: str = Field(description='the folder of the second site, such as "../lyon", or ""')
-    standby_of: str = Field(description='the folder of the first site, such as "../paris", or ""')
+    standby: Annotated[str, Effect.PARAMETERS] = Field(
+        description='the folder of the second site, such as "../lyon", or ""'
+    )
+    standby_of: Annotated[str, Effect.PARAMETERS] = Field(
+        description='the folder of the first site, such as "../paris", or ""'
+    )
 
     @property
     def other_folder(self) -> str:
