@@ -104,7 +104,7 @@ class ServiceIdentity:
 class CertificateAuthority:
     """The CA's private key and its certificate, as PEM.
 
-    During a rotation there are several; the first one signs. See pgha.ca_rotation.
+    During a rotation there are several; the first one signs. See pgha.secrets.ca_rotation.
     """
 
     key: str

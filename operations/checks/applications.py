@@ -19,7 +19,7 @@ def collect(node: Node, _: Secrets) -> Report | None:
 
 
 def connections(_: Cluster, reports: Reports) -> CheckResult | None:
-    """Connections are left, also within the limits of each role and database.
+    """Connections are available, within the limits of each role and database too.
 
     It warns above 85 %, and names the role, application and address with the most sessions.
     Do: See "The connections are used up" in docs/applications.md.
@@ -73,7 +73,7 @@ def configuration(_: Cluster, reports: Reports) -> CheckResult | None:
 
 
 def replication(_: Cluster, reports: Reports) -> CheckResult | None:
-    """Replicas replay WAL, subscriptions apply changes, and WAL senders and slots are left.
+    """Replicas replay WAL, subscriptions apply changes, and WAL senders and slots are free.
 
     It appears only with a finding.
     Do: Run the statement in the hint.

@@ -39,7 +39,7 @@ def evaluate(
     """One site accepts writes, and the other one streams from it.
 
     It may lag by 10 seconds. Both must have the same roles and
-    databases, and trust each other's CA. The follower must have copies of the logical slots. It
+    databases, and trust each other's CA. The standby must have copies of the logical slots. It
     runs only with a second site.
     Do: See "A site does not follow" in docs/sites.md.
     """

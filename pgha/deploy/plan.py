@@ -26,7 +26,7 @@ from pgha.tasks import command
 from pgha.text import listed
 
 LONGEST_VALUE = 40
-NEW_UNITS = "restarts services whose units differ, one host after the other"
+NEW_UNITS = "restarts services whose units differ, one host at a time"
 RESTARTS, SWITCHOVER = "restarts PostgreSQL on", "with one switchover"
 NEXT_RESTART = "takes effect with the next restart of PostgreSQL, and causes none"
 PARAMETERS = "postgresql_parameters"

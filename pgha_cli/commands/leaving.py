@@ -15,7 +15,7 @@ HEADING = "Shrink and leave"
 @click.option("--from", "group", type=click.Choice(GROUPS), help="Only from this group.")
 @YES
 def remove(names: Sequence[str], group: str | None, yes: bool) -> None:
-    """Remove hosts from the running cluster, also lost ones.
+    """Remove hosts from the running cluster, including lost ones.
 
     It moves the primary away first, and deletes the data and the software on these hosts. It prints
     what it will do, and asks.

@@ -211,7 +211,7 @@ def test_backup(repository: str | None) -> None:
 def clone(
     target: str | None, before: str | None, preview: bool, as_of: str | None, confirm: str | None
 ) -> None:
-    """Make this cluster a copy of another one, at any time.
+    """Replace this cluster's data with a backup of another one.
 
     The setting `clone_source` names the other one.
 

@@ -77,8 +77,7 @@ def page(size: int, rows: Mapping[str, Sequence[Sequence[str]]]) -> str:
     heading = f"""{NOT_IN_SEARCH}# Backup benchmarks
 
 Measured by `make bench-backup` with PostgreSQL 18, pgBackRest 2.60 and {size_gb} of
-pgbench's tables. All hosts are containers on one machine with {cores} cores and Linux {linux}. The
-times depend on the machine: compare the ratios.
+pgbench's tables. All hosts are containers on one machine with {cores} cores and Linux {linux}.
 """
     tables = [
         f"{section(part.title, part.head, rows[name])}\n{part.note}\n"

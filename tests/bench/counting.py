@@ -76,7 +76,7 @@ if __name__ == "__main__":
         main()
     finally:
         spent = {
-            "start of Python and pyinfra": loaded - STARTED,
+            "import of pyinfra": loaded - STARTED,
             "connections to the hosts": total(CONNECTING),
             "commands on the hosts": total(WAITING),
         }

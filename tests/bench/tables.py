@@ -108,8 +108,7 @@ Measured by `make bench` with {cores} cores, {memory:.0f} GiB of memory, Linux {
 Python {python} and pyinfra {version("pyinfra")}.
 
 The hosts are containers on the same machine. pyinfra reaches them over SSH as an unprivileged user
-with sudo. All times are wall-clock seconds from one run. They depend on the machine and its load:
-compare the ratios.
+with sudo. All times are wall-clock seconds from one run.
 
 ![Seconds of each command, for clusters of 3, 7 and 15 database hosts](deploys.svg)
 """

@@ -109,7 +109,7 @@ def _with_virtual_ip(cluster: Cluster) -> list[str]:
 
 
 def _announce(node: Node, primary: str, lines: Sequence[str], steps: Sequence[HostStep]) -> None:
-    costs = ["One host after the other, this run", *minor.costs(node.cluster, steps)]
+    costs = ["One host at a time, this run", *minor.costs(node.cluster, steps)]
     if any(step.host == primary and step.stops("patroni") for step in steps):
         costs += unlogged.warnings(node, primary)
     show = run.report if run.is_preview() else run.echo
