@@ -166,9 +166,11 @@ def write_error(node: Node, secrets: Secrets) -> str:
 
 def _health_checks(check_ms: int, has_error_status: bool) -> dict[str, int]:
     fast_check_ms = check_ms // 2
-    # Patroni has five times check_ms to restart before HAProxy closes the primary's sessions.
+    # Patroni has eight times check_ms to restart before HAProxy closes the primary's sessions: a
+    # frozen one is killed after 4 s, and a start takes 2 to 5 s. More checks at the usual interval
+    # would outlast the leader lock if each waits for its timeout.
     # Without error-status, a demoted primary fails its checks too, and must be down sooner.
-    rw_fall = 6 if has_error_status else 3
+    rw_fall, rw_retry_ms = (5, 2 * check_ms) if has_error_status else (3, check_ms)
     return {
         "check_ms": check_ms,
         "fast_check_ms": fast_check_ms,
@@ -176,6 +178,7 @@ def _health_checks(check_ms: int, has_error_status: bool) -> dict[str, int]:
         # checks over check_ms, and `primary_now` gives up on a dead host after fast_check_ms.
         "first_checks_ms": check_ms + fast_check_ms + 500,
         "rw_fall": rw_fall,
+        "rw_retry_ms": rw_retry_ms,
         # The kernel repeats a lost packet in this time. It ends before sessions are closed.
         "connect_ms": 2 * check_ms + 200,
     }

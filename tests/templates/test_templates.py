@@ -470,7 +470,7 @@ def test_attempts_to_connect_end_before_haproxy_closes_sessions() -> None:
     """HAProxy before 3.2 never closes clients whose attempt lasts longer."""
     config = sections(text_of("debian", "haproxy", HAPROXY_CFG))
     assert (
-        "default-server inter 1000ms rise 1 fall 6 on-marked-down shutdown-sessions"
+        "default-server inter 1000ms fastinter 2000ms rise 1 fall 5 on-marked-down shutdown-sessions"
         in (config["listen rw"])
     )
     for name in ("listen rw", *LISTENERS):
@@ -577,7 +577,7 @@ def test_haproxy_gets_only_keywords_that_its_version_supports(
     installed = {"haproxy": version} if version else {}
     case = {"host": "haproxy", "facts": BARE | {"InstalledPackages": installed}}
     text = harness.run(haproxy.configure, case).files[HAPROXY_CFG]
-    assert ("error-status" in text) == ("fall 6" in text) == error_status
+    assert ("error-status" in text) == ("fall 5" in text) == error_status
     assert ("init-state" in text) == init_state
     rules = [line.count("http-check expect") for line in sections(text)["listen rw"]]
     assert sum(rules) == (2 if error_status else 1), "HAProxy before 2.2 accepts one"
