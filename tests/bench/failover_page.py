@@ -47,11 +47,10 @@ def latest(records: Sequence[Record], kind: str) -> Trials:
     return [r.result for r in trials if r.day == max(trial.day for trial in trials)]
 
 
-def outages(records: Sequence[Record], kind: str) -> list[float]:
-    """Return how long each trial of a fault stopped writes; if compared, in the last run."""
-    if kind in COMPARED:
-        return _values(latest(records, kind))
-    return [record.result["outage"] for record in records if record.kind == kind]
+def shown(records: Sequence[Record], kind: str) -> Trials:
+    """Return the trials that the manual shows: those of the last day with this fault."""
+    trials = [record for record in records if record.kind == kind]
+    return [r.result for r in trials if r.day == max(trial.day for trial in trials)]
 
 
 @dataclass(frozen=True)
@@ -121,6 +120,7 @@ GOALS = (
 AFTER_TTL, LOST_HOST = "-after-ttl", ("primary-killed", "primary-and-etcd-leader-killed")
 COMPARED = ("switchover", *LOST_HOST, *(kind + AFTER_TTL for kind in LOST_HOST))
 MEASURED = tuple(dict.fromkeys([*(goal.kind for goal in GOALS), *COMPARED]))
+ROWS = tuple(dict.fromkeys([*FAULTS, *COMPARED]))
 KINDS = tuple(dict.fromkeys([*MEASURED, *FAULTS, *(name + AFTER_TTL for name in FAULTS)]))
 DECISIONS = "docs/contributors/decisions.md"
 MIN_WRITES, MIN_TRIALS = 360_000, 200
@@ -148,7 +148,7 @@ def plot(records: Sequence[Record]) -> str:
     bars = [
         Bar(kind, median(values), max(values))
         for kind in FAULTS
-        if kind not in LASTING and (values := outages(records, kind)) and max(values) >= 1
+        if kind not in LASTING and (values := _values(shown(records, kind))) and max(values) >= 1
     ]
     bars.sort(key=lambda bar: bar.value)
     return chart("How long each fault stops writes: median (and maximum), in seconds", bars)
@@ -192,23 +192,24 @@ def with_figures(text: str, records: Sequence[Record]) -> str:
     lines = []
     for line in SUMMARY.sub(lambda _: summary(records), text).splitlines():
         name = line.split("`")[1] if line.startswith("| `") else ""
-        if name not in LASTING and (values := outages(records, name)):
-            trials = f"{len(values)} trial{'s' if values[1:] else ''}"
-            figures = f"{median(values):.1f} / {max(values):.1f}<br>{trials}"
-            line = f"{line.rsplit('|', 2)[0]}| {figures} |"
+        if values := _values(shown(records, name)):
+            start, cell, _ = line.rsplit("|", 2)
+            seconds = f"{median(values):.1f} / {max(values):.1f}"
+            figures = cell.partition("<br>")[0].strip() if name in LASTING else seconds
+            line = f"{start}| {figures}<br>{len(values)} trial{'s' if values[1:] else ''} |"
         lines.append(line)
     return "\n".join(lines) + "\n"
 
 
 def summary(records: Sequence[Record]) -> str:
-    """Return what all trials together have lost."""
-    trials = [record.result for record in records if record.kind in KINDS]
+    """Return what the trials in the manual's tables have lost."""
+    trials = [trial for kind in ROWS for trial in shown(records, kind)]
     acknowledged = sum(trial["acknowledged"] for trial in trials)
     lost = sum(len(trial["violations"].get(NO_LOSS, [])) for trial in trials)
     broken = Counter(name for t in trials for name, found in t["violations"].items() if found)
     text = f"\n**{len(trials)} faults, {acknowledged:,} acknowledged writes, {lost} lost.**\n"
     for invariant, count in broken.items():
-        text += f'In {count} of them, the rule "{invariant}" was broken.\n'
+        text += f'In {count} of them, [the test](#the-faults) "{invariant}" failed.\n'
     return f"{text}\n"
 
 

@@ -107,7 +107,7 @@ def test_failure_modes_receive_the_figures_of_their_fault() -> None:
 def test_a_fault_that_lasts_as_long_as_the_test_has_no_figure() -> None:
     table = "| `two-hosts-killed` | a | As long as the fault |\n"
     records = [Record("two-hosts-killed", trial(outage=40.0)), Record("switchover", trial())]
-    assert failover_page.with_figures(table, records) == table
+    assert failover_page.with_figures(table, records) == table.replace(" |\n", "<br>1 trial |\n")
     assert "two-hosts-killed" not in failover_page.plot(records)
     assert "switchover" in failover_page.plot(records)
 
@@ -116,7 +116,13 @@ def test_the_summary_admits_lost_writes() -> None:
     lost = trial(violations={NO_LOSS: ["write 7 is lost"]})
     text = failover_page.summary([Record("switchover", trial()), Record("switchover", lost)])
     assert "2 faults, 4,000 acknowledged writes, 1 lost" in text
-    assert f'In 1 of them, the rule "{NO_LOSS}" was broken' in text
+    assert f'In 1 of them, [the test](#the-faults) "{NO_LOSS}" failed' in text
+
+
+def test_the_summary_counts_the_trials_in_the_rows() -> None:
+    kinds = ("switchover", "switchover-pooled", "two-hosts-killed")
+    old = Record("switchover", trial(), day="2026-01-01")
+    assert "2 faults" in failover_page.summary([old, *(Record(kind, trial()) for kind in kinds)])
 
 
 def test_load_without_a_fault_has_its_own_table() -> None:
