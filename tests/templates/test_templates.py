@@ -469,10 +469,8 @@ def test_haproxy_closes_only_the_sessions_of_a_lost_primary(platform: str) -> No
 def test_attempts_to_connect_end_before_haproxy_closes_sessions() -> None:
     """HAProxy before 3.2 never closes clients whose attempt lasts longer."""
     config = sections(text_of("debian", "haproxy", HAPROXY_CFG))
-    assert (
-        "default-server inter 1000ms fastinter 2000ms rise 1 fall 5 on-marked-down shutdown-sessions"
-        in (config["listen rw"])
-    )
+    checks = "inter 1000ms fastinter 2000ms rise 1 fall 5"
+    assert f"default-server {checks} on-marked-down shutdown-sessions" in config["listen rw"]
     for name in ("listen rw", *LISTENERS):
         assert {"timeout connect 2200ms", "retries 0"} <= set(config[name])
     script = text_of("debian", "haproxy", haproxy.LOST_PRIMARY)
