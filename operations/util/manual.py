@@ -8,6 +8,7 @@ from pgha.errors import ClusterError
 
 FOLDER = PROJECT / "docs"
 IS_INSTALLED = PROJECT.parent.name == "pgha_cli"
+FRONT_MATTER = re.compile(r"\A---\n.*?\n---\n+", re.DOTALL)
 # Where sections of a page are now. Deployed alerts and users' runbooks still name the old page.
 MOVED = {"databases": "cdc", "growing": "hosts", "leaving": "hosts", "maintenance": "hosts"}
 
@@ -35,7 +36,7 @@ def text(page: str, heading: str = "") -> str:
     path = pages().get(f"{link.parent.name}/{link.stem}") or pages().get(link.stem)
     if path is None:
         raise ClusterError(f"the manual has no page {name!r}", "`pgha docs` lists the pages.")
-    content = path.read_text(encoding="utf-8")
+    content = FRONT_MATTER.sub("", path.read_text(encoding="utf-8"))
     if not wanted:
         return content
     if path.stem in MOVED:
@@ -51,7 +52,7 @@ def text(page: str, heading: str = "") -> str:
 
 
 def title(page: str) -> str:
-    return next(line[2:] for line in text(page).splitlines() if line.startswith("# "))
+    return text(page).partition("\n")[0].removeprefix("# ")
 
 
 def _letters(heading: str) -> str:
