@@ -114,7 +114,7 @@ GOALS = (
          lambda t: not _unacknowledged(t)),
     Goal("primary-shut-down", "primary's host shuts down cleanly", "max ≤ 3 s",
          lambda t: max(_values(t)) <= 3,
-         why="a-clean-shutdown-of-the-primarys-host-stops-writes-for-4-s"),
+         why="a-clean-shutdown-of-the-primarys-host"),
 )  # fmt: skip
 # This suffix marks a fault without an early failover. The benchmark measures two in both ways.
 AFTER_TTL, LOST_HOST = "-after-ttl", ("primary-killed", "primary-and-etcd-leader-killed")
