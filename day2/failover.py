@@ -1,4 +1,4 @@
-"""Promote a member although commits may be lost: the member that has them is lost for good.
+"""Promote a member although commits may be lost: their member is permanently lost.
 
     pyinfra inventory.py day2/failover.py --dry
     pyinfra inventory.py day2/failover.py -y --data candidate=node2 --data confirm=shop

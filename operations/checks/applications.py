@@ -19,7 +19,7 @@ def collect(node: Node, _: Secrets) -> Report | None:
 
 
 def connections(_: Cluster, reports: Reports) -> CheckResult | None:
-    """Connections are available, within the limits of each role and database too.
+    """Connections are available on the server, and for each role and database.
 
     It warns above 85 %, and names the role, application and address with the most sessions.
     Do: See "The connections are used up" in docs/applications.md.

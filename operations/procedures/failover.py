@@ -45,7 +45,7 @@ def consequences(node: Node, candidate: str | None) -> list[str]:
         if (member.replayed or 0) > (new.replayed or 0) and member.timeline == new.timeline
     ]
     if down:
-        lines.append(f"Commits that are only on {' or '.join(down)} will be lost for good.")
+        lines.append(f"Commits that are only on {' or '.join(down)} will be lost permanently.")
     return lines
 
 

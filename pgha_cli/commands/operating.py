@@ -64,7 +64,7 @@ def switchover(name: str | None, force: str | None, yes: bool) -> None:
 def failover(name: str | None, preview: bool, confirm: str | None) -> None:
     """Promote a replica although commits may be lost.
 
-    Use it if no member is promoted, and the one with the last commits is lost for good. By default,
+    Use it if no member is promoted, and the one with the last commits will not return. By default,
     the replica with the most WAL becomes the primary. It asks for the cluster's name first.
 
     \b
