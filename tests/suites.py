@@ -4,6 +4,7 @@
 
 A failure stops nothing. After an interruption or a failure, the same command continues: it skips
 what has passed with the same files. With names, only the suites that contain one of them run.
+A name such as 3/8 stands for the third of eight parts, for eight machines.
 """
 
 import hashlib
@@ -80,6 +81,16 @@ def suites() -> list[Suite]:
     ]
 
 
+def choose(names: Sequence[str]) -> list[Suite]:
+    def matches(name: str, position: int, suite: Suite) -> bool:
+        if part := re.fullmatch(r"(\d+)/([1-9]\d*)", name):
+            return position % int(part[2]) + 1 == int(part[1])
+        return name in suite.name
+
+    numbered = enumerate(suites())
+    return [s for n, s in numbered if any(matches(name, n, s) for name in names or [""])]
+
+
 def version(suite: Suite) -> str:
     """Return a hash of all files but the pages, and the modules of tests in other suites."""
     listed = subprocess.check_output(
@@ -124,7 +135,7 @@ def main(names: Sequence[str]) -> int:
     RESULTS.mkdir(parents=True, exist_ok=True)
     file = RESULTS / "results.json"
     saved = json.loads(file.read_text()) if file.exists() else {}
-    chosen = [suite for suite in suites() if any(name in suite.name for name in names or [""])]
+    chosen = choose(names)
     if not chosen:
         sys.exit(
             f"there is no such suite\n    HINT: Suites are {', '.join(s.name for s in suites())}."

@@ -37,3 +37,9 @@ def test_a_failure_stops_nothing_and_only_it_runs_again(
 def test_every_module_is_a_suite() -> None:
     alone = [suite.modules[0] for suite in suites.suites() if len(suite.modules) == 1]
     assert alone[1:] == sorted((suites.ROOT / "tests/e2e").rglob("test_*.py"))
+
+
+def test_the_parts_have_each_suite_once() -> None:
+    parts = [suites.choose([f"{number}/8"]) for number in range(1, 9)]
+    assert max(map(len, parts)) - min(map(len, parts)) <= 1
+    assert sorted(s.name for part in parts for s in part) == sorted(s.name for s in suites.suites())

@@ -22,15 +22,19 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 350
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4, 5, 6, 7, 8] # all suites on one machine take longer than a job may
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # the tests deploy the released versions, too
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
-      - run: make test-all
+      - run: make test-all SUITES=${{ matrix.part }}/${{ strategy.job-total }}
       - uses: actions/upload-artifact@v4
         if: failure()
-        with: {name: logs, path: .testbed/suites, include-hidden-files: true}
+        with: {name: "logs-${{ matrix.part }}", path: .testbed/suites, include-hidden-files: true}
 
   # The real packages of Rocky Linux and PGDG, which the emulated hosts do not have.
   rocky:
