@@ -7,11 +7,13 @@ from pyinfra import host
 from pyinfra.api import StringCommand
 
 from facts.databases import AdvancedSlots, LogicalSlot, LogicalSlots
+from facts.patroni import PatroniConfig
 from operations import Commands, operation, packages, run
 from operations.postgresql.databases import changed_slots
 from operations.util import files, services
 from operations.util.files import File
 from operations.util.reading import read
+from operations.util.run_state import once
 from operations.util.wait import wait_until
 from pgha.cluster import Node
 from pgha.errors import ClusterError
@@ -122,9 +124,18 @@ def missing_copies(node: Node, primary: str, replica: str) -> list[str]:
 def with_copies(node: Node, members: Sequence[PatroniMember]) -> list[PatroniMember]:
     """Return the primary, and the replicas that have copies of all its slots."""
     primary = next((member.name for member in members if member.is_leader), "")
-    if not (primary and node.cluster.has_failover_slots):
+    if not (primary and (node.cluster.has_failover_slots or _is_configured(node, primary))):
         return list(members)
     return [m for m in members if m.is_leader or not missing_copies(node, primary, m.name)]
+
+
+@once
+def _is_configured(node: Node, primary: str) -> bool:
+    """Return whether the cluster copies slots, as after a deploy with other settings than these."""
+    url = node.cluster.rest_url(node.cluster.host(primary))
+    configuration = read(PatroniConfig, url=url) or {}
+    parameters = configuration.get("postgresql", {}).get("parameters", {})
+    return bool(parameters.get("sync_replication_slots") == "on")
 
 
 def _is_in_recovery(node: Node, name: str) -> bool:
@@ -133,7 +144,5 @@ def _is_in_recovery(node: Node, name: str) -> bool:
 
 
 def _read(node: Node, name: str) -> dict[str, LogicalSlot]:
-    if not node.cluster.has_failover_slots:
-        return {}
     found = read(LogicalSlots, on=name, fresh=True, **node.server)
     return found["slots"] if found else {}

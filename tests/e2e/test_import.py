@@ -102,6 +102,16 @@ def can_write(address: str) -> bool:
     return True
 
 
+def lose_the_way_back() -> None:
+    name = at_source("SELECT subname FROM pg_subscription")
+    at_source(f"ALTER SUBSCRIPTION {name} DISABLE")
+    drop = (
+        "SELECT slot_name, pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+        f" WHERE slot_name = '{name}' AND NOT active"
+    )
+    bed.wait_until("the end of the slot", lambda: in_cluster(drop), deadlines.COMMAND)
+
+
 @pytest.fixture(scope="module")
 def source(deployed: None) -> Iterator[None]:
     """The source on the host outside the cluster."""
@@ -293,6 +303,8 @@ def test_a_finished_import_leaves_nothing_and_no_password() -> None:
     with writing(application):
         pgha("import", "--switch", "-y")
         assert "--back" in pgha("import", "--cancel", "-y", status=1)
+        lose_the_way_back()
+        assert "slot in the cluster is lost" in pgha("import", "--back", "-y", status=1)
         kill_after("clean up the source", "import", "--finish", "-y")
         pgha("import", "--finish", "-y")
         application.wait_for_write()

@@ -95,6 +95,14 @@ def _require_complete(move: Move) -> Schemas:
     copied, tables = replication.copied_tables(move.follower)
     if copied < tables or not replication.is_subscribed(move.follower):
         raise ClusterError("the copy is not complete yet", "Run `pgha import` to wait for it.")
+    if replication.slot(move.writer) is None:
+        raise ClusterError(
+            f"cannot switch: the replication slot in {move.writer} is lost, so {move.follower}"
+            " lacks changes",
+            "Run `pgha import --finish`: the writes stay in the cluster."
+            if move.state.is_switched
+            else "Run `pgha import --cancel`, and import the database again.",
+        )
     schemas = require_same_schemas(move)
     if tables < len(catalog.replicated_tables(move.writer.session)):
         raise ClusterError("new tables are not replicated yet", "Run `pgha import` to add them.")

@@ -1,4 +1,5 @@
 facts:
+  PatroniConfig: {}
   PatroniStatus:
     in turn:
       - {node1: leader pending, node2: streaming pending, node3: streaming pending}

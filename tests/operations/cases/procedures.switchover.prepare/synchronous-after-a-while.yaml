@@ -1,5 +1,6 @@
 arguments: {candidate: node3}
 facts:
+  PatroniConfig: {}
   PatroniStatus:
     in turn:
     - {node1: leader, node2: streaming synchronous, node3: streaming}

@@ -1,5 +1,6 @@
 arguments: {candidate: null}
 facts:
+  PatroniConfig: {}
   PatroniStatus: {node1: leader, node2: streaming synchronous lag=9, node3: streaming synchronous}
 peers:
   haproxy: {FilesAndUnits: {units: {pgha-pause-pools.service: running}}}
