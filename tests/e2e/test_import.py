@@ -102,14 +102,14 @@ def can_write(address: str) -> bool:
     return True
 
 
-def lose_the_way_back() -> None:
+def lose_the_way_back(database: str) -> None:
     name = at_source("SELECT subname FROM pg_subscription")
-    at_source(f"ALTER SUBSCRIPTION {name} DISABLE")
+    at_source(f"BEGIN READ WRITE; ALTER SUBSCRIPTION {name} DISABLE; COMMIT", database)
     drop = (
         "SELECT slot_name, pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
         f" WHERE slot_name = '{name}' AND NOT active"
     )
-    bed.wait_until("the end of the slot", lambda: in_cluster(drop), deadlines.COMMAND)
+    bed.wait_until("the end of the slot", lambda: in_cluster(drop, database), deadlines.COMMAND)
 
 
 @pytest.fixture(scope="module")
@@ -303,8 +303,6 @@ def test_a_finished_import_leaves_nothing_and_no_password() -> None:
     with writing(application):
         pgha("import", "--switch", "-y")
         assert "--back" in pgha("import", "--cancel", "-y", status=1)
-        lose_the_way_back()
-        assert "slot in the cluster is lost" in pgha("import", "--back", "-y", status=1)
         kill_after("clean up the source", "import", "--finish", "-y")
         pgha("import", "--finish", "-y")
         application.wait_for_write()
@@ -364,6 +362,8 @@ def test_other_definitions_and_privileges_of_a_provider_prevent_the_switch() -> 
     assert "hosted is open and does not replicate" in pgha("status")
     in_cluster(migration, "hosted")
     pgha("import", "--switch", "-y")
+    lose_the_way_back("hosted")
+    assert "slot in the cluster is lost" in pgha("import", "--back", "-y", status=1)
     pgha("import", "--finish", "-y")
 
 
