@@ -8,6 +8,7 @@ from typing import NamedTuple
 SHARED = "postgres"
 # The names of what an import creates for itself begin with this.
 IMPORT_PREFIX = "pgha_import_"
+DRILL_TABLE = "pgha_drill"
 
 
 def own_session(version: int) -> str:

@@ -104,8 +104,8 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
 
 
 def _select(result: dict[str, Any], question: Question) -> list[Accident]:
-    tables, database = question.tables, question.database
-    return [each for each in result["accidents"] if accidents.concerns(each, tables, database)]
+    found = (each for each in result["accidents"] if not accidents.is_own(each))
+    return [each for each in found if accidents.concerns(each, question.tables, question.database)]
 
 
 def _from_replica(fact: type[EachDatabase[list[Any]]]) -> list[list[Any]]:

@@ -26,6 +26,7 @@ from pgha import PROJECT
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
+from pgha.sql import DRILL_TABLE
 from pgha.tasks import command
 
 try:
@@ -153,5 +154,5 @@ def _load_plan(target: Target, secrets: Secrets, folder: Path) -> LoadPlan:
             "sslrootcert": str(certificate),
         },
         write=(target.client_address, target.cluster.haproxy.rw_port),
-        table="pgha_drill",
+        table=DRILL_TABLE,
     )

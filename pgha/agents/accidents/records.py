@@ -151,7 +151,8 @@ def end_of(record: Record, version: int) -> End:
             at = starts[part].stop
     return End(
         xid=unpack_from("=I", data, at)[0] if details & IS_PREPARED else record.xid,
-        time=EPOCH + unpack_from("=q", data)[0] / 1e6,
+        # Rounded once, like a time that is parsed: --until with a listed time has to include it.
+        time=(EPOCH * 10**6 + unpack_from("=q", data)[0]) / 10**6,
         children=[unpack_from("=I", data, start)[0] for start in starts.get(HAS_CHILDREN, ())],
         removed=[unpack_from("=II", data, start + 4) for start in starts.get(HAS_FILES, ())],
     )

@@ -11,6 +11,7 @@ from pgha.errors import ClusterError
 from pgha.procedures.restore import names
 from pgha.procedures.restore.pitr import HistoryEntry
 from pgha.procedures.restore.targets import accident_id, parse_time
+from pgha.sql import DRILL_TABLE, IMPORT_PREFIX
 from pgha.text import count, printable, table
 from pgha.wal import format_lsn
 
@@ -42,6 +43,12 @@ def parse_moment(text: str, now: float) -> float:
 
 def local(time: float) -> str:
     return datetime.fromtimestamp(time).astimezone().isoformat(" ", "seconds")
+
+
+def is_own(accident: Accident) -> bool:
+    """Return whether an import or a drill has dropped what it had created for its own work."""
+    database, schema, name, *_ = (accident["database"], *accident["name"], "", "")
+    return name == DRILL_TABLE or any(part.startswith(IMPORT_PREFIX) for part in (database, schema))
 
 
 def concerns(accident: Accident, tables: Sequence[str], database: str | None) -> bool:

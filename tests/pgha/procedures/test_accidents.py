@@ -1,11 +1,13 @@
 """What people type to find and undo an accident, and what they get to paste."""
 
 import shlex
+import struct
 from datetime import datetime
 
 import pytest
 from hypothesis import given, strategies
 
+from pgha.agents.accidents import records
 from pgha.agents.accidents.findings import Accident
 from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, names, pitr
@@ -53,6 +55,23 @@ def test_what_is_no_certain_time_is_refused(text: str) -> None:
 def test_a_printed_name_means_the_same_table(name: names.Name) -> None:
     (text,) = names.split([names.written(name)])
     assert names.choose(text, [*TABLES, name]) == [name]
+
+
+@pytest.mark.parametrize("microseconds", [851857590_512596, 851857590_505613])
+def test_a_listed_time_is_that_of_its_commit(microseconds: int) -> None:
+    commit = records.Record(0, 7341, records.COMMIT, False, [], struct.pack("=q", microseconds))
+    time = records.end_of(commit, 18).time
+    listed = accidents.document(accident("TRUNCATE", "a", "b") | {"time": time}, HISTORY)
+    assert accidents.parse_moment(str(listed["time"]), NOW) == time
+
+
+def test_what_imports_and_drills_clean_up_is_no_accident() -> None:
+    assert accidents.is_own(accident("DROP DATABASE") | {"database": "pgha_import_trial_9958"})
+    assert accidents.is_own(accident("DROP SCHEMA", "pgha_import_2359ff63"))
+    assert accidents.is_own(accident("DROP TABLE", "public", "pgha_drill"))
+    assert not accidents.is_own(accident("DROP DATABASE") | {"database": "pgha"})
+    assert not accidents.is_own(accident("DROP TABLE", "pgha_import", "imports"))
+    assert not accidents.is_own(accident("DROP TABLE", "public", "pgha_import_notes"))
 
 
 def test_names_are_read_as_in_sql_and_then_in_any_case() -> None:
