@@ -106,6 +106,10 @@ class Screen(BaseStateCallback):
         else:
             self.say(text)
 
+    def leave_out(self, seconds: float) -> None:
+        """Do not count some time for the current phase, such as the wait for an answer."""
+        self._line.began += seconds
+
     def clear(self) -> None:
         """Remove the line of the current phase, so that something else can be printed."""
         if self._timer is not None:
@@ -185,7 +189,10 @@ def ask(question: str) -> str:
     if not sys.stdin.isatty():
         return ""
     click.echo(f"{question} ", file=terminal(), nl=False)
-    return input().strip()
+    asked, answer = time.monotonic(), input().strip()
+    if screen := current():
+        screen.leave_out(time.monotonic() - asked)
+    return answer
 
 
 def confirm(reason: str) -> None:
