@@ -248,12 +248,12 @@ def _endpoints(cluster: Cluster) -> list[str]:
     if tls.certificate_file:
         addresses = [name for name in tls.client_names if "*" not in name][:1] or addresses
         trusted = f"the root CA of {tls.certificate_file}"
+    address, *others = addresses
     rows = [
         (
             f"postgresql://{quote(cluster.app.role)}@{address}:{port}/{database}?sslmode=verify-full",
             purpose,
         )
-        for address in addresses
         for port, database, purpose in (
             (cluster.haproxy.rw_port, cluster.app.database, "writes (primary)"),
             (cluster.haproxy.ro_port, cluster.app.database, "reads (replicas)"),
@@ -262,8 +262,10 @@ def _endpoints(cluster: Cluster) -> list[str]:
             *((port, cluster.app.database, name) for name, port in cluster.dedicated_ports.items()),
         )
     ]
+    more = f"{', '.join(others)}: list them, too (`pgha docs connecting virtual ip`)"
     return [
         *table(rows),
+        *([f"  other hosts  {more}"] if others else []),
         f"  password     the entry {cluster.app.role} in {secrets_source().name}",
         f"  sslrootcert  {trusted}",
         *(f"  live page    {_live_page(cluster, host_)}" for host_ in cluster.group("monitoring")),

@@ -118,7 +118,7 @@ def of_imports(imports: Mapping[str, bool]) -> Iterator[Finding]:
     elif imports:
         yield Finding(
             State.IMPORT, f"the import of {listed([*imports])} is open",
-            "`pgha import --status` shows how far it is, and `pgha import` continues it.",
+            "`pgha import --status` shows how far it is. After the switch, `--finish` ends it.",
         )  # fmt: skip
 
 

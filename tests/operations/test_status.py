@@ -87,6 +87,13 @@ def test_status_names_members_that_need_a_restart(capsys: pytest.CaptureFixture[
     assert "\n\nPending: the next deploy restarts PostgreSQL on node2\n\n" in screen
 
 
+def test_status_names_other_haproxy_hosts_once(capsys: pytest.CaptureFixture[str]) -> None:
+    shared = {"groups": {name: ["postgres", "etcd", "haproxy"] for name in ("node1", "node2")}}
+    screen = printed(capsys, facts={"PatroniStatus": {"node1": "leader"}}, cluster=shared)
+    assert screen.count("postgresql://") == 4
+    assert "\n  other hosts  10.0.0.12, 10.0.0.31: list them, too" in screen
+
+
 def test_status_says_where_the_live_page_is(capsys: pytest.CaptureFixture[str]) -> None:
     monitored = {"groups": {"pgbackrest": ["pgbackrest", "monitoring"]}}
     facts = {"PatroniStatus": {"node1": "leader"}}
