@@ -59,6 +59,8 @@ def create(folder: Path, given: Mapping[str, str | None], asks: bool) -> list[Pa
             bucket = new_bucket.describe(answers[key], given, asks)
         if len(hosts := answers["database"]) == 1:  # by default, this host runs everything
             examples = EXAMPLES | {"haproxy": hosts, "backup": hosts[0]}
+        elif asks:
+            examples = EXAMPLES | {"haproxy": hosts}
     if bucket and answers["haproxy"] == [HAPROXY]:  # three hosts are a whole cluster
         answers["haproxy"] = answers["database"]
     answers["bucket"] = bucket and wrapped(bucket)

@@ -108,11 +108,12 @@ def test_the_addresses_of_the_examples_are_refused(home: Home, command: str) -> 
 
 
 def test_enter_accepts_no_address_of_the_examples(tmp_path: Path) -> None:
-    with CliRunner().isolation(input="\n10.1.0.1 10.1.0.2\n\n10.1.0.3\n\n10.1.0.4\n\n\n"):
+    with CliRunner().isolation(input="\n10.1.0.1 10.1.0.2 10.1.0.3\n\n\n10.1.0.4\n\n\n"):
         inventory, *_ = new.create(tmp_path / "shop", {}, asks=True)
     assert re.findall(r'", {"ssh_hostname": "(.*?)"', inventory.read_text()) == [
         f"10.1.0.{number}" for number in range(1, 5)
     ]
+    assert "_nodes[2]" in inventory.read_text().partition("haproxy = ")[2]
 
 
 def test_a_single_database_host_runs_everything(home: Home) -> None:
