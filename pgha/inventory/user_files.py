@@ -76,4 +76,6 @@ def _check_file(path: Path) -> None:
         except (SyntaxError, ValueError) as error:  # ValueError: a null byte
             line = getattr(error, "lineno", None) or 1
             problem = getattr(error, "msg", None) or error
-            raise ClusterError(f"{path}, line {line}: {problem}", "Correct this line.") from None
+            is_indented = problem == "unexpected indent"
+            hint = "Remove the blanks before this line." if is_indented else "Correct this line."
+            raise ClusterError(f"{path}, line {line}: {problem}", hint) from None

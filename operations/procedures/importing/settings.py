@@ -2,7 +2,6 @@
 
 import runpy
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from textwrap import indent
 from typing import Any
 
 import click
@@ -37,7 +36,7 @@ def show_missing(move: Move) -> None:
         file = run.inventory_directory() / "group_data" / "all.py"
         own = runpy.run_path(str(file)) if file.exists() else {}
         click.echo("\nAdd this to the end of group_data/all.py, and run `pgha deploy`:\n")
-        click.echo(indent(statements(entries, own), "    "))
+        click.echo(statements(entries, own))  # not indented: Python would refuse the pasted lines
     show("Passwords:", _of_passwords(entries.get("postgresql_roles", {}), passwords))
 
 
