@@ -262,7 +262,7 @@ def _endpoints(cluster: Cluster) -> list[str]:
             *((port, cluster.app.database, name) for name, port in cluster.dedicated_ports.items()),
         )
     ]
-    more = f"{', '.join(others)}: list them, too (`pgha docs connecting virtual ip`)"
+    more = f"{', '.join(others)}: add them to the URL (`pgha docs connecting virtual ip`)"
     return [
         *table(rows),
         *([f"  other hosts  {more}"] if others else []),

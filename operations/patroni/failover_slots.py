@@ -131,7 +131,7 @@ def with_copies(node: Node, members: Sequence[PatroniMember]) -> list[PatroniMem
 
 @once
 def _is_configured(node: Node, primary: str) -> bool:
-    """Return whether the cluster copies slots, as after a deploy with other settings than these."""
+    """Return whether the running cluster copies slots. It can differ from the settings."""
     url = node.cluster.rest_url(node.cluster.host(primary))
     configuration = read(PatroniConfig, url=url) or {}
     parameters = configuration.get("postgresql", {}).get("parameters", {})

@@ -77,5 +77,5 @@ def _check_file(path: Path) -> None:
             line = getattr(error, "lineno", None) or 1
             problem = getattr(error, "msg", None) or error
             is_indented = problem == "unexpected indent"
-            hint = "Remove the blanks before this line." if is_indented else "Correct this line."
+            hint = "Remove this line's indentation." if is_indented else "Correct this line."
             raise ClusterError(f"{path}, line {line}: {problem}", hint) from None

@@ -118,7 +118,8 @@ def of_imports(imports: Mapping[str, bool]) -> Iterator[Finding]:
     elif imports:
         yield Finding(
             State.IMPORT, f"the import of {listed([*imports])} is open",
-            "`pgha import --status` shows how far it is. After the switch, `--finish` ends it.",
+            "`pgha import --status` shows how far it is, and `pgha import` continues it. After the"
+            " switch, `pgha import --finish` ends it.",
         )  # fmt: skip
 
 

@@ -91,7 +91,7 @@ def test_status_names_other_haproxy_hosts_once(capsys: pytest.CaptureFixture[str
     shared = {"groups": {name: ["postgres", "etcd", "haproxy"] for name in ("node1", "node2")}}
     screen = printed(capsys, facts={"PatroniStatus": {"node1": "leader"}}, cluster=shared)
     assert screen.count("postgresql://") == 4
-    assert "\n  other hosts  10.0.0.12, 10.0.0.31: list them, too" in screen
+    assert "\n  other hosts  10.0.0.12, 10.0.0.31: add them to the URL" in screen
 
 
 def test_status_says_where_the_live_page_is(capsys: pytest.CaptureFixture[str]) -> None:
