@@ -133,7 +133,9 @@ def with_copies(node: Node, members: Sequence[PatroniMember]) -> list[PatroniMem
 def _is_configured(node: Node, primary: str) -> bool:
     """Return whether the running cluster copies slots. It can differ from the settings."""
     url = node.cluster.rest_url(node.cluster.host(primary))
-    configuration = read(PatroniConfig, url=url) or {}
+    configuration = read(PatroniConfig, url=url)
+    if configuration is None:
+        return True  # it may, so the slots have to be read
     parameters = configuration.get("postgresql", {}).get("parameters", {})
     return bool(parameters.get("sync_replication_slots") == "on")
 
