@@ -25,11 +25,10 @@ PSQL = "import sys, psycopg; print(*psycopg.connect(sys.argv[1]).execute('SELECT
 
 @pytest.fixture(scope="module", autouse=True)
 def programs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
-    """Let ssh and scp log in to the testbed, and psql connect without being installed."""
+    """Let ssh log in to the testbed, and psql connect without being installed."""
     folder = tmp_path_factory.mktemp("bin")
     for name, command in {
         "ssh": f"/usr/bin/ssh {LOGIN}",
-        "scp": f"/usr/bin/scp -q {LOGIN}",
         "psql": f'{sys.executable} -c "{PSQL}"',
         "pgha": f"{sys.executable} {bed.ROOT}/pgha_cli",
     }.items():
@@ -51,18 +50,9 @@ def run_on(host: str, commands: str) -> str:
     return process.stdout
 
 
-@pytest.fixture
-def quiet_login(cluster: None) -> Iterator[None]:
-    """Without the text that hardened hosts print at each login, which scp takes for an answer."""
-    bashrc = "/home/deploy/.bashrc"
-    bed.on("haproxy", f"mv {bashrc} {bashrc}.away")
-    yield
-    bed.on("haproxy", f"mv {bashrc}.away {bashrc}")
-
-
-def test_connect(quiet_login: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_connect(cluster: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     password = run(printed("connecting", "pgha password")).split()[-1]
-    assert run(printed("connecting", "scp "), tmp_path, PGPASSWORD=password) == "1\n"
+    assert run(printed("connecting", "ssh "), tmp_path, PGPASSWORD=password) == "1\n"
     monkeypatch.chdir(tmp_path)  # which has the CA's certificate now
     example = adapted(printed("connecting", "psycopg.connect("))
     with eval(example, {"psycopg": psycopg, "password": password}) as connection:  # noqa: S307
