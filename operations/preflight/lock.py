@@ -26,8 +26,11 @@ from pgha.tasks import command
 # inherit the variable and so the lock.
 VARIABLE = "PGHA_RUN"
 
+# A host releases the lock about a second after its run has ended. The next command, such as the
+# restore after the deploy of `--new-hosts`, can start sooner.
+RELEASE_SECONDS = 3
 # A run that is refused, because this one holds the lock on other hosts, ends within this time.
-REFUSED_SECONDS = 10
+REFUSED_SECONDS = 10 + RELEASE_SECONDS
 
 _locked: set[str] = set()
 """The hosts on which this run holds the lock."""
@@ -40,15 +43,15 @@ def take(leaving: Sequence[Host]) -> None:
     """
     if run.is_preview():
         return
-    this_run = os.environ.setdefault(VARIABLE, _describe())
+    os.environ.setdefault(VARIABLE, _describe())
     active, members = run.active_hosts(), run.cluster().etcd_members
     missing = len(leaving) + len(members) // 2 + 1
     for member in (*leaving, *sorted(members, key=lambda member: member.name not in active)):
         try:
-            holder = read(LockHolder, on=member.name, fresh=True, run=this_run) if missing else ""
+            holder = _holder_after(RELEASE_SECONDS, member.name) if missing else ""
         except ConnectError:
             continue
-        if holder not in (None, "", this_run):
+        if holder:
             raise ClusterError(
                 f"another run is changing this cluster: {holder}",
                 "Wait until it has ended, and run this again. If the machine that started"
@@ -66,18 +69,23 @@ def take(leaving: Sequence[Host]) -> None:
 
 def _take_again() -> None:
     """Take the lock of this host again, which ended with the connection that was lost."""
-    if host.name not in _locked:
-        return
-    holder = None
-    for _ in range(REFUSED_SECONDS):
-        holder = read(LockHolder, fresh=True, run=os.environ[VARIABLE])
-        if not holder:
-            return
-        time.sleep(1)
-    raise ClusterError(
-        f"another run began to change this cluster while {host.name} was unreachable: {holder}",
-        "Wait until it has ended, and run this again.",
-    )
+    if host.name in _locked and (holder := _holder_after(REFUSED_SECONDS)):
+        raise ClusterError(
+            f"another run began to change this cluster while {host.name} was unreachable: {holder}",
+            "Wait until it has ended, and run this again.",
+        )
+
+
+def _holder_after(seconds: int, on: str | None = None) -> str | None:
+    """Take the lock of a host, or return the other run that still holds it after this time."""
+    this_run = os.environ[VARIABLE]
+    for waited in range(seconds + 1):
+        holder = read(LockHolder, on=on, fresh=True, run=this_run)
+        if holder in (None, "", this_run):
+            return None
+        if waited < seconds:
+            time.sleep(1)
+    return holder
 
 
 def _describe() -> str:

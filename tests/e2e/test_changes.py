@@ -106,7 +106,7 @@ def test_a_second_run_is_refused_until_the_first_has_ended(cluster: None) -> Non
     finally:
         first.kill()
         first.wait()
-    bed.wait_until("the end of the lock", lambda: bed.pyinfra("deploy.py", "-y").code == 0, 60)
+    bed.deploy()
 
 
 # --- plan and drift ---------------------------------------------------------------------------

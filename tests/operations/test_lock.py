@@ -1,0 +1,45 @@
+"""A lock outlives its run for a moment, which must not stop the next command."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from operations.preflight import lock
+from operations.util import connection
+from pgha.errors import ClusterError
+
+EARLIER = "pgha deploy, started by root"
+
+
+@pytest.fixture
+def take(cluster, monkeypatch):
+    def take_while(held_until):
+        """Take the lock, which an earlier run holds on node2 until this second."""
+        pauses: list[float] = []
+        monkeypatch.setenv(lock.VARIABLE, "this run")
+        monkeypatch.setattr(lock, "_describe", str)
+        monkeypatch.setattr(lock, "_locked", set())
+        monkeypatch.setattr(lock, "time", SimpleNamespace(sleep=pauses.append))
+        monkeypatch.setattr(connection, "_after_reconnect", [])
+        run = SimpleNamespace(is_preview=bool, active_hosts=list, cluster=lambda: cluster)
+        monkeypatch.setattr(lock, "run", run)
+
+        def read(_fact, on, **_):
+            return EARLIER if on == "node2" and sum(pauses) < held_until else ""
+
+        monkeypatch.setattr(lock, "read", read)
+        lock.take(())
+        return sum(pauses)
+
+    return take_while
+
+
+@pytest.mark.parametrize("seconds", [0, 1, 3])
+def test_a_run_waits_for_the_lock_of_one_that_has_just_ended(take, seconds):
+    assert take(held_until=seconds) == seconds
+    assert lock._locked == {"node1", "node2"}
+
+
+def test_a_run_that_is_still_active_is_named(take):
+    with pytest.raises(ClusterError, match=f"another run is changing this cluster: {EARLIER}"):
+        take(held_until=60)
