@@ -26,7 +26,7 @@ setsid sh -c "while [ -d /proc/$connection ]; do flock -w 1 9 && sleep 1; done" 
 class LockHolder(Fact[str | None]):
     """Take the lock if it is free, or return the run that holds it.
 
-    This fact has an effect. It returns "" after it has taken the lock.
+    This fact has an effect. It returns None after it has taken the lock, and if the command fails.
 
     + run: describes this run for others
     """

@@ -135,7 +135,7 @@ def _is_configured(node: Node, primary: str) -> bool:
     url = node.cluster.rest_url(node.cluster.host(primary))
     configuration = read(PatroniConfig, url=url)
     if configuration is None:
-        return True  # it may, so the slots have to be read
+        return True  # unknown, so read the slots
     parameters = configuration.get("postgresql", {}).get("parameters", {})
     return bool(parameters.get("sync_replication_slots") == "on")
 

@@ -26,8 +26,8 @@ from pgha.tasks import command
 # inherit the variable and so the lock.
 VARIABLE = "PGHA_RUN"
 
-# A host releases the lock about a second after its run has ended. The next command, such as the
-# restore after the deploy of `--new-hosts`, can start sooner.
+# Hosts release the lock up to a second after a run ends. The next run can start sooner:
+# `pgha restore --new-hosts` restores right after its deploy.
 RELEASE_SECONDS = 3
 # A run that is refused, because this one holds the lock on other hosts, ends within this time.
 REFUSED_SECONDS = 10 + RELEASE_SECONDS
@@ -77,7 +77,7 @@ def _take_again() -> None:
 
 
 def _holder_after(seconds: int, on: str | None = None) -> str | None:
-    """Take the lock of a host, or return the other run that still holds it after this time."""
+    """Try to take the lock for this many seconds. Return the other run if it keeps the lock."""
     this_run = os.environ[VARIABLE]
     for waited in range(seconds + 1):
         holder = read(LockHolder, on=on, fresh=True, run=this_run)
