@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from pyinfra import host, logger
 from pyinfra.api.exceptions import ConnectError
 
-from facts.lock import FILE, LockHolder
+from facts.lock import FILE, TAKEN, LockHolder
 from operations import run
 from operations.util import connection
 from operations.util.reading import read
@@ -48,18 +48,18 @@ def take(leaving: Sequence[Host]) -> None:
     missing = len(leaving) + len(members) // 2 + 1
     for member in (*leaving, *sorted(members, key=lambda member: member.name not in active)):
         try:
-            holder = _holder_after(RELEASE_SECONDS, member.name) if missing else ""
+            holder = _holder_after(RELEASE_SECONDS, member.name) if missing else None
         except ConnectError:
             continue
-        if holder:
+        if holder == TAKEN:
+            _locked.add(member.name)
+            missing -= 1
+        elif holder:
             raise ClusterError(
                 f"another run is changing this cluster: {holder}",
                 "Wait until it has ended, and run this again. If the machine that started"
                 f" it is lost, remove {FILE} on every etcd host.",
             )
-        if missing:
-            _locked.add(member.name)
-            missing -= 1
     connection.on_reconnect(_take_again)
     if missing:
         logger.warning(
@@ -67,22 +67,25 @@ def take(leaving: Sequence[Host]) -> None:
         )
 
 
-def _take_again() -> None:
-    """Take the lock of this host again, which ended with the connection that was lost."""
-    if host.name in _locked and (holder := _holder_after(REFUSED_SECONDS)):
+def _take_again() -> bool:
+    """Take this host's lock again, which ended with the lost connection. Return if that worked."""
+    if host.name not in _locked:
+        return True
+    holder = _holder_after(REFUSED_SECONDS)
+    if holder and holder != TAKEN:
         raise ClusterError(
             f"another run began to change this cluster while {host.name} was unreachable: {holder}",
             "Wait until it has ended, and run this again.",
         )
+    return holder == TAKEN
 
 
 def _holder_after(seconds: int, on: str | None = None) -> str | None:
-    """Try to take the lock for this many seconds. Return the other run if it keeps the lock."""
-    this_run = os.environ[VARIABLE]
+    """Try to take the lock for this many seconds. Return the last result of LockHolder."""
     for waited in range(seconds + 1):
-        holder = read(LockHolder, on=on, fresh=True, run=this_run)
-        if holder in (None, "", this_run):
-            return None
+        holder = read(LockHolder, on=on, fresh=True, run=os.environ[VARIABLE])
+        if not holder or holder == TAKEN:
+            break
         if waited < seconds:
             time.sleep(1)
     return holder

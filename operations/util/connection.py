@@ -27,7 +27,7 @@ KEEPALIVE_SECONDS = 30
 # Runs that this one starts inherit it, so the user types it once.
 SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
 
-_after_reconnect: list[Callable[[], None]] = []
+_after_reconnect: list[Callable[[], bool]] = []
 down = per_run(dict[str, str])
 """By name, why a host did not answer. This run does not wait for it again."""
 hanging = per_run(dict[str, str])
@@ -90,8 +90,11 @@ def unlock_sudo() -> None:
         )
 
 
-def on_reconnect(action: Callable[[], None]) -> None:
-    """Call a function on each host whose lost connection was replaced."""
+def on_reconnect(action: Callable[[], bool]) -> None:
+    """Call a function on each host whose lost connection was replaced.
+
+    If it returns False, the new connection is closed unused, and the next read tries another.
+    """
     _after_reconnect.append(action)
 
 
@@ -118,13 +121,11 @@ def read(function: Callable[[], T], default: T) -> T:
     arguments["_ignore_errors"] = True
     try:
         with Timeout(ANSWER_SECONDS, False):
-            if was_lost:
-                for action in _after_reconnect:
-                    action()
-            return function()
+            if not was_lost or all(action() for action in _after_reconnect):
+                return function()
     finally:
         arguments["_ignore_errors"] = before
-    if transport := _transport():  # no answer
+    if transport := _transport():  # no answer, or of no use
         transport.close()
     return default
 

@@ -128,7 +128,7 @@ def test_the_lock_is_held_until_the_connection_ends(sshd: Path, tmp_path: Path) 
     def take(run: str, then: str = "") -> subprocess.Popen[str]:
         command = StringCommand(LockHolder().command(run=run)).get_raw_value()
         script = command.replace(lock.FILE, str(tmp_path / "lock"))
-        connection = f'sh -c "$1"; echo done; {then} true'
+        connection = f'sh -c "$1"; {then} true'
         return subprocess.Popen(
             [sshd, "-c", connection, "sh", script],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
@@ -136,21 +136,21 @@ def test_the_lock_is_held_until_the_connection_ends(sshd: Path, tmp_path: Path) 
 
     first = take("the first run", "read -r line;")
     assert first.stdout
-    assert first.stdout.readline() == "done\n"
-    assert take("the second run").communicate()[0] == "the first run\ndone\n"
+    assert first.stdout.readline() == "taken\n"
+    assert take("the second run").communicate()[0] == "the first run\n"
     again = take("the first run", "read -r line;")  # after a lost connection
     assert again.stdout
-    assert again.stdout.readline() == "done\n"
+    assert again.stdout.readline() == "taken\n"
     first.kill()
     first.communicate()
     until = time.monotonic() + 2  # the lock passes from the old connection to the new one meanwhile
     while time.monotonic() < until:
-        assert take("the second run").communicate()[0] == "the first run\ndone\n"
+        assert take("the second run").communicate()[0] == "the first run\n"
     first = again
     first.kill()
     first.communicate()
     until = time.monotonic() + 30  # the lock looks once per second whether its connection has ended
-    while take("the third run").communicate()[0] != "done\n":
+    while take("the third run").communicate()[0] != "taken\n":
         assert time.monotonic() < until, "the lock outlives its connection"
 
 

@@ -221,7 +221,11 @@ _SITUATIONS = {
         _record(settings={"pgbackrest_repositories": [{"name": "nas"}]}),
     ),
     "new_addresses": ("every host", "applied.json ; awk", _record(address="10.9.9.9")),
-    "locked": ("node2", "flock -n", "deploy.py, started by max"),
+    "locked": (
+        "node2",
+        _re.compile("(?s)^(?!.*started by max).*flock -n 9"),  # only for other runs
+        "deploy.py, started by max",
+    ),
     "former_state": ("node1", "get --print-value-only", "7351234567890123456"),
     "missing_primary": (
         "node1",
@@ -318,6 +322,7 @@ def _outputs(name):
     outputs = command if isinstance(command, dict) else {command: output}
     changed = outputs if affected in (name, "every host") else {}
     usual = {
+        "flock -n 9": "taken",
         "os-release": f"{_os_release}\npgha_sudo=yes\npgha_addresses=127.0.0.1,{_ADDRESSES[name]},",
         "PG_VERSION": _data(),
         "footprint.json 2>": "end",

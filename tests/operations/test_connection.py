@@ -71,16 +71,16 @@ def test_a_read_that_never_returns_is_replaced_by_a_new_connection(host: Host) -
     assert host.current.keepalive
 
 
-def test_the_lock_is_taken_again_on_a_new_connection(
+def test_a_new_connection_is_only_used_once_it_has_the_lock(
     host: Host, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    taken = []
-    monkeypatch.setattr(connection, "_after_reconnect", [lambda: taken.append("again")])
-    connection.read(lambda: "answer", "unknown")
-    assert not taken
-    host.current.close()
+    results = [False, True]
+    monkeypatch.setattr(connection, "_after_reconnect", [lambda: results.pop(0)])
     assert connection.read(lambda: "answer", "unknown") == "answer"
-    assert taken == ["again"]
+    host.current.close()
+    assert connection.read(lambda: "answer", "unknown") == "unknown"
+    assert connection.read(lambda: "answer", "unknown") == "answer"
+    assert (results, host.reconnected) == ([], 2)
 
 
 def test_an_unreachable_host_is_tried_again(host: Host) -> None:

@@ -1,9 +1,10 @@
-"""A lock outlives its run for a moment, which must not stop the next command."""
+"""Taking the lock: right after another run, beside one, and where its command fails."""
 
 from types import SimpleNamespace
 
 import pytest
 
+from facts.lock import TAKEN
 from operations.preflight import lock
 from operations.util import connection
 from pgha.errors import ClusterError
@@ -13,7 +14,7 @@ EARLIER = "pgha deploy, started by root"
 
 @pytest.fixture
 def take(cluster, monkeypatch):
-    def take_while(held_until):
+    def take_while(held_until, failing=()):
         """Take the lock, which an earlier run holds on node2 until this second."""
         pauses: list[float] = []
         monkeypatch.setenv(lock.VARIABLE, "this run")
@@ -25,7 +26,9 @@ def take(cluster, monkeypatch):
         monkeypatch.setattr(lock, "run", run)
 
         def read(_fact, on, **_):
-            return EARLIER if on == "node2" and sum(pauses) < held_until else ""
+            if on in failing:
+                return None
+            return EARLIER if on == "node2" and sum(pauses) < held_until else TAKEN
 
         monkeypatch.setattr(lock, "read", read)
         lock.take(())
@@ -43,3 +46,15 @@ def test_a_run_waits_for_the_lock_of_one_that_has_just_ended(take, seconds):
 def test_a_run_that_is_still_active_is_named(take):
     with pytest.raises(ClusterError, match=f"another run is changing this cluster: {EARLIER}"):
         take(held_until=60)
+
+
+def test_a_failed_command_is_no_lock(take):
+    take(held_until=0, failing=["node1"])
+    assert lock._locked == {"node2", "node3"}
+
+
+@pytest.mark.parametrize("failing", [[], [None]])
+def test_the_lock_after_a_reconnect_needs_an_answer(take, monkeypatch, failing):
+    take(held_until=0, failing=failing)  # a host reads its own facts without a name
+    monkeypatch.setattr(lock, "host", SimpleNamespace(name="node1"))
+    assert [action() for action in connection._after_reconnect] == [not failing]
