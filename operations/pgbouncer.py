@@ -15,6 +15,7 @@ from operations.util.files import File
 from operations.util.reading import read
 from pgha.cluster import Node
 from pgha.postgres import pools
+from pgha.secrets import scram
 from pgha.settings.databases import READS
 from pgha.systems.versions import Feature
 from pgha.tls import ServiceIdentity
@@ -22,15 +23,18 @@ from pgha.tls import ServiceIdentity
 UNIT, USER = "pgbouncer.service", "pgbouncer"
 UNITS = "/etc/systemd/system"
 CONFIG, DROP_IN = pools.CONFIG, f"{UNITS}/{UNIT}.d/pgha.conf"
-SOCKET_DIR = "/run/pgbouncer"
+SOCKET_DIR, AUTH_FILE = "/run/pgbouncer", "/etc/pgbouncer/pgha-users.txt"
 PAUSE_SCRIPT, PAUSE_UNIT = "/usr/local/bin/pgha-pause-pools", "pgha-pause-pools.service"
 # A pause waits this long for open transactions, and then this long for another primary.
 DRAIN_SECONDS, PAUSE_SECONDS = 10, 30
-# Only for roles that applications log in as, never for one of the cluster's own.
+# Only for roles that applications log in as, never for one of the cluster's own. All others get
+# a verifier that no password matches: PgBouncer takes NULL for the password "md5", and no row for
+# an empty password. Unknown roles share one name, since PgBouncer remembers each name.
 VERIFIER = (
-    "SELECT rolname::text, rolpassword FROM pg_authid WHERE rolname = role AND rolcanlogin"
-    " AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user'"
-    " AND coalesce(rolvaliduntil, 'infinity') > now()"
+    "SELECT coalesce(max(rolname::text), '(unknown)'), coalesce(max(rolpassword) FILTER ("  # noqa: S608
+    "WHERE rolcanlogin AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user'"
+    f" AND coalesce(rolvaliduntil, 'infinity') > now()), '{scram.OF_NO_PASSWORD}')"
+    " FROM pg_authid WHERE rolname = role"
 )
 ACCESS = (
     "DO 'BEGIN CREATE ROLE pgbouncer; EXCEPTION WHEN duplicate_object THEN END';",
@@ -84,6 +88,8 @@ def configure(node: Node) -> Commands:
         "address": node.host.address,
         "identity": ServiceIdentity(USER, node.name),
         "socket_dir": SOCKET_DIR,
+        "auth_file": AUTH_FILE,
+        "no_password": scram.OF_NO_PASSWORD,
         "psql": node.platform.psql,
         "pause_script": PAUSE_SCRIPT,
         "drain_seconds": DRAIN_SECONDS,
@@ -103,6 +109,7 @@ def configure(node: Node) -> Commands:
         File(
             f"{UNITS}/{PAUSE_UNIT}", files.render("pgbouncer/pgha-pause-pools.service.j2", **values)
         ),
+        File(AUTH_FILE, files.render("pgbouncer/pgha-users.txt.j2", **values), USER, USER, "640"),
         File(CONFIG, files.render("pgbouncer/pgbouncer.ini.j2", **values), USER, USER, "640"),
     ]
     # Debian's package starts PgBouncer during the installation, as another user.

@@ -7,6 +7,8 @@ import os
 
 ITERATIONS = 4096  # PostgreSQL's default (scram_iterations)
 SALT_BYTES = 16
+# No password matches it, since no key is known whose hash is all zeros.
+OF_NO_PASSWORD = f"SCRAM-SHA-256${ITERATIONS}:{'A' * 22}==${'A' * 43}=:{'A' * 43}="
 
 
 def verifier(password: str, iterations_and_salt: str | None = None) -> str:

@@ -15,7 +15,7 @@ import psycopg
 import pytest
 
 from chaos import steps
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, scram
 from tests.e2e.support import testbed as bed
 
 WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"
@@ -50,6 +50,45 @@ def test_other_logins_are_rejected(cluster: None, options: dict[str, str]) -> No
         options = options | {"password": bed.secrets()[SYSTEM_ROLES[options["user"]]]}
     with pytest.raises(psycopg.OperationalError):
         bed.connect(bed.POOLED, **options)
+
+
+def accepted(user: str, database: str = "app") -> list[str]:
+    """Return which passwords let a role in: its own, and those that PgBouncer takes for none."""
+    login = bed.HOSTS[PROXIES[0]].address, bed.POOLED, database, user
+    return [each for each in ("own", "", "md5") if scram.is_accepted(*login, each)]
+
+
+@pytest.mark.parametrize("user", ["pgbouncer", "postgres", "monitoring", "nobody"])
+def test_no_password_is_a_substitute_for_none(cluster: None, user: str) -> None:
+    assert accepted(user, "postgres") == []
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "ALTER ROLE guest VALID UNTIL '2020-01-01'",
+        "ALTER ROLE guest NOLOGIN",
+        "ALTER ROLE guest PASSWORD NULL",
+        "ALTER ROLE guest RENAME TO former",
+        "DROP ROLE guest",
+    ],
+)
+def test_a_role_that_may_not_log_in_cannot_use_its_pool(cluster: None, change: str) -> None:
+    primary = bed.primary()
+    bed.sql(primary, "DROP ROLE IF EXISTS guest, former; CREATE ROLE guest LOGIN PASSWORD 'own'")
+    assert accepted("guest", "postgres") == ["own"]
+    bed.sql(primary, change)
+    assert accepted("guest", "postgres") == []
+
+
+def test_a_refused_first_login_does_not_lock_a_role_out(cluster: None) -> None:
+    bed.on(PROXIES[0], "systemctl restart pgbouncer")
+    bed.sql(bed.primary(), "ALTER ROLE app VALID UNTIL '2020-01-01'")
+    try:
+        assert accepted("app") == []
+    finally:
+        bed.sql(bed.primary(), "ALTER ROLE app VALID UNTIL 'infinity'")
+    bed.connect(bed.POOLED, host=bed.HOSTS[PROXIES[0]].address).close()
 
 
 def test_haproxy_hosts_store_no_password(cluster: None) -> None:

@@ -29,6 +29,7 @@ from operations.pgbackrest import site as site_backups
 from operations.util import files
 from pgha.postgres.access import pg_hba, pg_ident
 from pgha.postgres.patroni_config import dynamic_configuration
+from pgha.secrets import scram
 from tests.support import harness
 from tests.support.clusters import (
     CA,
@@ -597,7 +598,8 @@ def test_haproxy_accepts_its_configuration(tmp_path: Path) -> None:
 def test_pgbouncer_stores_no_password_and_requires_one(platform: str) -> None:
     config = ini(text_of(platform, "haproxy", "/etc/pgbouncer/pgbouncer.ini"))["pgbouncer"]
     assert config["auth_type"] == "scram-sha-256"
-    assert "auth_file" not in config
+    users = text_of(platform, "haproxy", config["auth_file"]).splitlines()
+    assert [line for line in users if line[0] != ";"] == [f'"pgbouncer" "{scram.OF_NO_PASSWORD}"']
     assert "admin_users" not in config, "only PgBouncer's own user may use its console"
     assert config["unix_socket_mode"] == "0700"
     assert (config["client_tls_sslmode"], config["server_tls_sslmode"]) == (

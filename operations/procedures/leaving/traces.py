@@ -59,7 +59,7 @@ def of(node: Node) -> dict[str, Traces]:
         "haproxy": Traces(
             (keepalived.DROP_IN, pgbouncer.DROP_IN, haproxy.DROP_IN, keepalived.CONFIG,
              pgbouncer.CONFIG, haproxy.CONFIG, f"{UNITS}/{pgbouncer.PAUSE_UNIT}",
-             pgbouncer.PAUSE_SCRIPT),
+             pgbouncer.PAUSE_SCRIPT, pgbouncer.AUTH_FILE),
             (f"{DIRECTORY}/pgbouncer", *haproxy.SCRIPTS, "/run/haproxy-admin.sock"),
         ),
         "pgbackrest": Traces(

@@ -2,7 +2,7 @@ facts:
   PoolerAccess:
     in_recovery: false
     role: true
-    source: SELECT rolname::text, rolpassword FROM pg_authid WHERE rolname = role AND rolcanlogin AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user' AND coalesce(rolvaliduntil, 'infinity') > now()
+    source: SELECT coalesce(max(rolname::text), '(unknown)'), coalesce(max(rolpassword) FILTER (WHERE rolcanlogin AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user' AND coalesce(rolvaliduntil, 'infinity') > now()), 'SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=') FROM pg_authid WHERE rolname = role
     open_to:
     - public
 commands:
