@@ -10,13 +10,14 @@ from pyinfra.api import StringCommand
 from facts.findings import ClientAddresses, MemberFindings, Scope
 from operations import Commands, operation, run
 from operations.util import files
-from operations.util.files import File
+from operations.util.files import Directory, File
 from operations.util.reading import read, read_if_up
 from pgha.agents import findings as agent
 from pgha.agents.findings.model import (
     LIBRARY,
     PROGRAM,
     SETTINGS,
+    STATE,
     VERIFICATION,
     Finding,
     Report,
@@ -39,7 +40,8 @@ def install(node: Node) -> Commands:
     """Write the program, and schedule the verification of pages."""
     schedule = node.cluster.postgresql.verify_schedule
     service = files.render("findings/pgha-verify-pages.service.j2", program=PROGRAM)
-    desired = [*program_files(node), File(SERVICE_FILE, service)]
+    state = Directory(STATE, "postgres", "postgres")
+    desired: list[File | Directory] = [state, *program_files(node), File(SERVICE_FILE, service)]
     then = "systemctl daemon-reload"
     if schedule:
         timer = files.render("findings/pgha-verify-pages.timer.j2", schedule=schedule)

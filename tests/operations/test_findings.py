@@ -9,8 +9,8 @@ import pytest
 from facts.findings import MemberFindings, Pools
 from operations.checks import CHECKS, applications, pools, report
 from operations.checks.result import CheckResult
-from pgha.agents.findings import journal, metrics, survey, verification
-from pgha.agents.findings.model import Finding, Report
+from pgha.agents.findings import damage, journal, metrics, postgres, survey, verification
+from pgha.agents.findings.model import Finding, Report, Settings
 from tests.support.alerts import RULES
 from tests.support.clusters import ROOT, cluster_with
 
@@ -121,3 +121,24 @@ def test_a_paused_pool_is_named() -> None:
     assert outcome.evidence == "haproxy: the pool of app is paused"
     assert outcome.hint.endswith("""-c 'RESUME "app"'""")
     assert pools.evaluate(CLUSTER, {"haproxy": rows[1:]}) is None
+
+
+def test_a_page_that_a_query_has_read_stays_known_until_it_is_replaced(tmp_path, monkeypatch):
+    """PostgreSQL forgets its count of failures in a crash, and in many switchovers."""
+    table = tmp_path / "base/5/16400"
+    table.parent.mkdir(parents=True)
+    table.write_text("damaged")
+    line = 'ERROR:  invalid page in block 0 of relation "base/5/16400"'
+    monkeypatch.setattr(verification, "RESULT", tmp_path / "result.json")
+    monkeypatch.setattr(journal, "read", lambda *_: line)
+    monkeypatch.setattr(postgres, "value", lambda *_: "table public.t")
+    settings = Settings(str(tmp_path), "", 5432, "", 1, {}, {}, {})
+
+    def damaged(last_failure):
+        found = damage.findings(settings, [damage.Database("5", "app", True, last_failure)])
+        return [each.subject for each in found if each.kind == "damage"]
+
+    assert damaged(last_failure=1) == ["table public.t"]
+    assert damaged(last_failure=0) == ["table public.t"]
+    table.write_text("a new copy")
+    assert damaged(last_failure=0) == []

@@ -43,6 +43,8 @@ def findings(settings: Settings, databases: Sequence[Database]) -> Iterator[Find
         if each.last_failure > result.finished:
             log = journal.read(each.last_failure - journal.SECONDS, each.last_failure)
             pages += (logged := verification.named_pages(settings.data_dir, log))
+            # PostgreSQL forgets the failure in a crash, and often in a switchover.
+            verification.remember(settings, logged)
             if not logged:
                 yield Finding(
                     "pages", "damage", "failed", "a page", "a query has read a damaged page",

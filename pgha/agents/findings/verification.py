@@ -6,10 +6,11 @@ and no locks, works on replicas, and finds a damaged page even if a good copy is
 
 import hashlib
 import json
+import os
 import re
 import struct
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -57,10 +58,26 @@ def verify(settings: Settings) -> Result:
         result = Result(time.time(), damaged)
     except (NoAnswer, OSError) as error:
         result = last_result()._replace(error=str(error))
-    staged = RESULT.with_suffix(".new")
-    staged.write_text(json.dumps(result._asdict()))
-    staged.replace(RESULT)
+    _save(result)
     return result
+
+
+def remember(settings: Settings, pages: Iterable[Page]) -> None:
+    """Add pages that queries have found damaged to the result, until the next verification."""
+    result = last_result()
+    if new := sorted({*pages} - {(path, block) for path, block, _ in result.damaged}):
+        added = [(*page, fingerprint(settings, page)) for page in new]
+        with suppress(OSError):  # a full disk must not hide the findings
+            _save(result._replace(damaged=(*added, *result.damaged)[:MOST]))
+
+
+def _save(result: Result) -> None:
+    staged = RESULT.with_suffix(f".{os.getpid()}")
+    try:
+        staged.write_text(json.dumps(result._asdict()))
+        staged.replace(RESULT)
+    finally:
+        staged.unlink(missing_ok=True)
 
 
 def fingerprint(settings: Settings, page: Page) -> str:
