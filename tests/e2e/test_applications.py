@@ -148,7 +148,8 @@ def test_pgbench_and_harmless_objects_raise_nothing() -> None:
     bed.on(primary, load, user="postgres")
     assert query("count(pgha_findings_timestamp_seconds)")[0][1] == len(bed.NODES)
     assert query("max_over_time(pgha_finding[45s])") == []
-    assert query("ALERTS") == []
+    # Not just ALERTS: those from the start of the hosts stay in that result for five minutes.
+    assert query("max_over_time(ALERTS[45s])") == []
 
 
 def test_objects_roles_and_parameters() -> None:
