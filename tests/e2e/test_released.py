@@ -11,7 +11,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from tests.e2e.support import deadlines, states
+from tests.e2e.support import deadlines, scram, states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control
 from tests.testbed.hosts import SUBNETS, known_hosts, ssh_key
@@ -98,6 +98,7 @@ def test_this_version_continues_with_the_cluster(inventory: Path, released: Path
     assert [bed.sql(node, "SELECT pg_postmaster_start_time()") for node in bed.NODES] == started
     assert "pgha-pre-promote" in bed.on("node1", "cat /etc/patroni/config.yml")
     assert query("SELECT count(*) FROM orders", inventory.parent) == [(1000,)]
+    assert not scram.is_accepted(HAPROXY, bed.POOLED, "postgres", "pgbouncer", "md5")
     again = json.loads(run(bed.ROOT, str(inventory), "deploy.py", "-y", "--json"))
     changes = [each["name"] for each in again["results"]["operations"] if each["success"]]
     assert changes == []
