@@ -28,8 +28,8 @@ PAUSE_SCRIPT, PAUSE_UNIT = "/usr/local/bin/pgha-pause-pools", "pgha-pause-pools.
 # A pause waits this long for open transactions, and then this long for another primary.
 DRAIN_SECONDS, PAUSE_SECONDS = 10, 30
 # Only for roles that applications log in as, never for one of the cluster's own. All others get
-# a verifier that no password matches: PgBouncer takes NULL for the password "md5", and no row for
-# an empty password. Unknown roles share one name, since PgBouncer remembers each name.
+# a verifier that no password matches: PgBouncer treats NULL as the password "md5", and a missing
+# row as an empty password. Unknown roles share one name, since PgBouncer keeps each name in memory.
 VERIFIER = (
     "SELECT coalesce(max(rolname::text), '(unknown)'), coalesce(max(rolpassword) FILTER ("  # noqa: S608
     "WHERE rolcanlogin AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user'"

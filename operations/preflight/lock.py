@@ -68,7 +68,7 @@ def take(leaving: Sequence[Host]) -> None:
 
 
 def _take_again() -> bool:
-    """Take this host's lock again, which ended with the lost connection. Return if that worked."""
+    """Take the lock that this host lost with its connection. Return whether that worked."""
     if host.name not in _locked:
         return True
     holder = _holder_after(REFUSED_SECONDS)

@@ -125,7 +125,7 @@ def read(function: Callable[[], T], default: T) -> T:
                 return function()
     finally:
         arguments["_ignore_errors"] = before
-    if transport := _transport():  # no answer, or of no use
+    if transport := _transport():  # no answer, or an action has failed
         transport.close()
     return default
 

@@ -53,13 +53,13 @@ def test_other_logins_are_rejected(cluster: None, options: dict[str, str]) -> No
 
 
 def accepted(user: str, database: str = "app") -> list[str]:
-    """Return which passwords let a role in: its own, and those that PgBouncer takes for none."""
+    """Return the passwords that work. PgBouncer may use "" or "md5" for a role without one."""
     login = bed.HOSTS[PROXIES[0]].address, bed.POOLED, database, user
     return [each for each in ("own", "", "md5") if scram.is_accepted(*login, each)]
 
 
-@pytest.mark.parametrize("user", ["pgbouncer", "postgres", "monitoring", "nobody"])
-def test_no_password_is_a_substitute_for_none(cluster: None, user: str) -> None:
+@pytest.mark.parametrize("user", ["pgbouncer", "postgres", "monitoring", "misspelled"])
+def test_reserved_and_unknown_roles_cannot_log_in(cluster: None, user: str) -> None:
     assert accepted(user, "postgres") == []
 
 

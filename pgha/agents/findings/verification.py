@@ -36,7 +36,8 @@ Page = tuple[str, int]
 class Result(NamedTuple):
     """The last complete verification, and the error of a later attempt.
 
-    + damaged: file, block and fingerprint; a page that has changed since then was replaced
+    + damaged: file, block and fingerprint; a page that has changed since then was replaced.
+      Includes the damaged pages that queries have read since the verification.
     """
 
     finished: float = 0
