@@ -83,10 +83,10 @@ def test_a_task_works_or_is_refused(outage: Outage, name: str) -> None:
     own = OWN_REFUSALS.get((name, outage.name), "").replace(given.down, "").split("@")[0]
     if is_needed or task.obstacles(given.state) != NONE:
         assert outage.host in refusal(outage, name)
-    elif own:
-        assert own in refusal(outage, name)
     elif name in NOTHING_TO_DO:
         assert NOTHING_TO_DO[name] in pgha(*outage.words(name), status=1)
+    elif own:
+        assert own in refusal(outage, name)
     elif name == "failover" and given.state == NONE:
         assert "is the primary" in refusal(outage, name)
     else:

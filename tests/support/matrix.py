@@ -155,6 +155,8 @@ OWN_REFUSALS = {
     ("restart", "way back"): "Patroni on @fake/node3 does not answer",
     ("reinit", "way back"): "Patroni on @fake/node3 does not answer",
     ("reboot", "replica down"): "cannot reboot @fake/node3 while @fake/node1 is down",
+    ("site switch", "no primary"): "follows, but has no leader",
+    ("site switch", "primary down"): "follows, but has no leader",
     ("restore --undo", "no quorum"): "etcd has no quorum",
     ("upgrade --undo", "upgrade"): "@fake/node2 is still working on the upgrade",
     ("adopt", "no primary"): "no host of the group postgres runs a primary",

@@ -271,11 +271,12 @@ class Simulation:
         def site(is_writing: bool, leader: str) -> protocol.Site:
             role = "primary" if is_writing else "standby_leader"
             config = {"ttl": 20} if is_writing else {"standby_cluster": {"host": "far"}}
-            return protocol.Site(config, (protocol.Member(leader, role, True, 1),))
+            member = protocol.Member(PREFIX + leader, role, True, 1)
+            return protocol.Site(config, (member,) if leader else ())
 
         is_writing = self.site == "writes"
         other = protocol.Site() if self.site == "alone" else site(not is_writing, "far")
-        return Sites(site(is_writing, PREFIX + self.primary), other, Lag()) if self.site else None
+        return Sites(site(is_writing, self.primary), other, Lag()) if self.site else None
 
     # --- commands -----------------------------------------------------------------------------
 
@@ -290,7 +291,7 @@ class Simulation:
         elif "patronictl" in command and " failover " in command:
             self.primary = host
         elif re.search(r"pgha-site (request|promote)", command):
-            self.site = "writes"
+            self.site, self.primary = "writes", self.primary or host
         elif removed := re.search(r"member remove (\w+)", command):
             self.etcd.remove(removed[1])
         elif "--unit pgha-install-updates" in command:
