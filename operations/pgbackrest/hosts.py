@@ -44,6 +44,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
         voted=VOTED,
+        is_delayed=bool(node.host.delay_seconds),
         unreachable=claim.script(cluster) and claim.UNREACHABLE,
         other=cluster.other,
         site_config=site.CLIENT_CONFIG,

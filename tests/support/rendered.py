@@ -30,7 +30,7 @@ from operations.procedures.restore import recover
 from operations.procedures.upgrade.major import members as major_members
 from operations.procedures.upgrade.major import trial
 from operations.tls import certificates
-from pgha.cluster import Node
+from pgha.cluster import ARCHIVE_GET, Node
 from pgha.procedures.adopt import SCRIPT as ADOPT_SCRIPT
 from tests.support import adoption, harness
 from tests.support.clusters import (
@@ -135,6 +135,9 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     with_wal = {"cluster": {"postgresql_wal_dir": "/wal/pgwal"}, "facts": BARE}
     outcome = harness.run(patroni.configure, {**with_wal, "platform": platform})
     contents = {("node1", path): text for path, text in outcome.files.items()} | contents
+    delayed = {"cluster": {"data": {"node3": {"replica_delay": "1h"}}}, "host": "node3"}
+    outcome = harness.run(pgbackrest.configure_database_host, {**delayed, "facts": BARE})
+    contents["node3", ARCHIVE_GET] = outcome.files[ARCHIVE_GET]
     facts = BARE | {"RestoreProgress": {}}
     restore = {"host": "node2", "platform": platform, "facts": facts}
     outcome = harness.run(recover.write_plan, restore)

@@ -16,12 +16,12 @@ UNREACHABLE = 103  # pgBackRest's exit status if it cannot connect to the reposi
 class Archive:
     """The script with a fake pgbackrest that logs its calls and exits with a chosen status."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, is_delayed: bool = False) -> None:
         self.folder, self.log, self.status = folder, folder / "log", folder / "status"
         text = files.render(
             "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder, unreachable="",
             controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
-            other=None,
+            other=None, is_delayed=is_delayed,
         )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"
@@ -186,3 +186,55 @@ def test_only_a_primary_that_has_just_stopped_starts_later(
     os.utime(folder / "global/pg_control", (time.time() - age,) * 2)
     assert archive.get(HISTORY) == 1
     assert (folder / "pauses").read_text().count("\n") == pauses
+
+
+def delayed_replica(folder: Path, archived: str, known: dict[int, str]) -> Archive:
+    """Return the script of a delayed replica that is catching up.
+
+    + archived: a pattern for the files in the repository
+    + known: the histories in pg_wal, by timeline
+    """
+    archive = Archive(folder, is_delayed=True)
+    answer = f'case $3 in {archived}) truncate -s 16M "$4" ;; *) exit $(cat status) ;; esac'
+    (folder / "pgbackrest").write_text(f'#!/bin/sh\necho "$*" >>log\n{answer}\n')
+    archive.set_status(1)
+    (folder / "pgha-archive-delivered").touch()
+    (folder / "pg_wal").mkdir()
+    for timeline, history in known.items():
+        (folder / "pg_wal" / f"{timeline:08X}.history").write_text(history)
+    return archive
+
+
+def test_a_delayed_replica_learns_of_a_new_timeline_first(tmp_path: Path) -> None:
+    archive = delayed_replica(tmp_path, f"{SEGMENT}|{HISTORY}", {})
+    assert [archive.get(SEGMENT), archive.get(SEGMENT)] == [1, 1]
+    assert archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") == 0
+    (tmp_path / "pg_wal" / HISTORY).write_text("1\t0/3000000\tx\n\n2\t0/B000848\tx\n")
+    assert archive.get(SEGMENT) == 0
+
+
+@pytest.mark.parametrize(
+    ("segment", "known", "status"),
+    [
+        (SEGMENT, {3: "2\t0/A000848\tx"}, 1),
+        (SEGMENT, {3: "2\t0/9000848\tx"}, 1),
+        (SEGMENT, {3: "2\t0/B000000\tx"}, 0),
+        (SEGMENT, {3: "2\t1/A0\tx"}, 0),
+        (SEGMENT, {3: "2\t0/A000848\tx", 4: "2\t0/C000848\tx"}, 0),  # timeline 3 was abandoned
+        ("0000001A000000A1000000FE", {27: "26\tA1/FF0000A0\tx"}, 0),
+        ("0000001A000000A1000000FF", {27: "26\tA1/FF0000A0\tx"}, 1),
+    ],
+)
+def test_a_delayed_replica_gets_no_wal_beyond_the_end_of_a_timeline(
+    tmp_path: Path, segment: str, known: dict[int, str], status: int
+) -> None:
+    assert delayed_replica(tmp_path, segment, known).get(segment) == status
+
+
+def test_a_delayed_replica_looks_for_a_timeline_every_five_seconds(tmp_path: Path) -> None:
+    archive = delayed_replica(tmp_path, f"{SEGMENT}|{NEXT}", {})
+    assert [archive.get(SEGMENT), archive.get(NEXT)] == [0, 0]
+    assert archive.queries == [SEGMENT, HISTORY, NEXT]
+    archive.age(f"looked-{HISTORY}", 6)
+    archive.set_status(UNREACHABLE)
+    assert archive.get(NEXT) == 1

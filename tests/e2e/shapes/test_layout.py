@@ -163,6 +163,7 @@ def test_a_failover_is_early_and_stays_in_the_zone(folder: Folder) -> None:
     assert f"released the leader lock of {old}" in logs
     assert folder.sql("SELECT max(id) FROM written") == str(max(writes.acknowledged))
     assert_delayed_replica_follows(folder)
+    assert "running pg_rewind" not in bed.on("node5", "journalctl -u patroni"), "it lost its delay"
     assert_layout(folder)
 
 
