@@ -16,20 +16,21 @@ from tests.testbed.image import SNAPSHOT_IMAGE
 
 # After that, the checks would find old backups.
 MAX_AGE_SECONDS = 12 * 3600
-# A directory of an image cannot be renamed, so PostgreSQL could not drop a slot of the snapshot.
-COPY_SLOTS = """test -d /data/pgdata/pg_replslot || exit
-cat >/etc/systemd/system/test-slots.service <<END
+# A directory of an image cannot be renamed. PostgreSQL could not drop a slot of the snapshot. In a
+# restore, `mv` would copy the data directory instead, and that of uutils would lose its mode.
+COPY_DATA = """test -d /data/pgdata/pg_replslot || exit
+cat >/etc/systemd/system/test-data.service <<END
 [Unit]
-Before=patroni.service
+Before=patroni.service pgha-early-failover.service
 [Service]
 Type=oneshot
-WorkingDirectory=/data/pgdata
-ExecStart=sh -ec 'cp -a pg_replslot slots; rm -r pg_replslot; mv slots pg_replslot'
-ExecStart=systemctl --no-reload disable test-slots
+WorkingDirectory=/data
+ExecStart=sh -ec 'cp -a pgdata copy; rm -r pgdata; mv copy pgdata'
+ExecStart=systemctl --no-reload disable test-data
 [Install]
 WantedBy=multi-user.target
 END
-systemctl --no-reload enable test-slots"""
+systemctl --no-reload enable test-data"""
 
 
 def exists(testbed: str, name: str, version: str) -> bool:
@@ -52,7 +53,7 @@ def take(testbed: str, name: str, version: str, hosts: Sequence[Host]) -> None:
     docker("rmi", *images, check=False)
 
     def save(host: Host) -> str:
-        docker("exec", host.container, "sh", "-c", COPY_SLOTS, check=False)
+        docker("exec", host.container, "sh", "-c", COPY_DATA, check=False)
         docker("stop", "--time", "90", host.container)
         docker("commit", host.container, _image(testbed, name, host), timeout=600)
         return f"saved {host.container}"
