@@ -16,8 +16,8 @@ from tests.testbed.image import SNAPSHOT_IMAGE
 
 # After that, the checks would find old backups.
 MAX_AGE_SECONDS = 12 * 3600
-# A directory of an image cannot be renamed. PostgreSQL could not drop a slot of the snapshot. In a
-# restore, `mv` would copy the data directory instead, and that of uutils would lose its mode.
+# Docker cannot rename a directory of an image, so each host copies its data at its first start.
+# Otherwise PostgreSQL cannot drop a slot, and in a restore, uutils' `mv` loses the data's mode.
 COPY_DATA = """test -d /data/pgdata/pg_replslot || exit
 cat >/etc/systemd/system/test-data.service <<END
 [Unit]
