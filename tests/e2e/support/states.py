@@ -173,6 +173,7 @@ def _version(base: str) -> str:
     """Return a hash of everything that the hosts of a state depend on."""
     files = [path for pattern in SOURCES for path in sorted(control.product().glob(pattern))]
     files += [bed.ROOT / "tests/e2e/support" / name for name in BUILDERS]
+    files.append(bed.ROOT / "tests/testbed/snapshots.py")
     files += sorted(path for path in image.VM.rglob("*") if path.is_file())
     contents = b"\0".join(path.read_bytes() for path in files)
     return hashlib.sha256(contents + image.version(system.choose(base)).encode()).hexdigest()
