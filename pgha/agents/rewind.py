@@ -3,8 +3,9 @@
     python3 rewind.py PG_REWIND ARGUMENT...
 
 pg_rewind copies all of pg_wal. Most of that are segments that wait to be reused: up to max_wal_size
-without any WAL that recovery would read. No option leaves them out. So this program relays the
-connection, and adds a condition to the query that lists the files. All else passes unchanged.
+without any WAL that recovery would read. Nor does it read the .partial segment that each promotion
+leaves. No option leaves them out. So this program relays the connection, and adds a condition to
+the query that lists the files. All else passes unchanged.
 """
 
 import asyncio
@@ -28,6 +29,7 @@ LIST_BEGINS, LIST_ENDS = b"WITH RECURSIVE files", b"AND oid::text = files.filena
 WITHOUT_SPARES = b"""
 WHERE CASE WHEN path = 'pg_wal/' AND filename ~ '^[0-9A-F]{24}$' AND NOT pg_is_in_recovery()
     THEN right(filename, 16) <= right(pg_walfile_name(pg_current_wal_insert_lsn()), 16) COLLATE "C"
+    WHEN path ~ '^pg_wal/' THEN filename !~ '^[0-9A-F]{24}[.]partial'
     ELSE true END\0"""
 
 

@@ -197,13 +197,13 @@ def test_the_other_pgbouncer_serves_and_other_sessions_continue(cluster: None) -
     bed.wait_until("its own PgBouncer again", lambda: pooler() == bed.HOSTS[proxy].address)
 
 
-def test_a_rewind_copies_no_spare_segment(primary: str) -> None:
+def test_a_rewind_copies_no_spare_or_partial_segment(primary: str) -> None:
     began, spare = time.time(), "/data/pgdata/pg_wal/00000001000000FF00000000"
     bed.on(primary, f"systemctl stop --no-block patroni; kill -KILL {steps.POSTMASTER}")
     new = bed.wait_until("another primary", lambda: bed.primary().replace(primary, ""))
     bed.wait_until("a write", can_write)
-    bed.on(new, f"runuser -u postgres -- truncate -s 16M {spare}")
+    bed.on(new, f"runuser -u postgres -- truncate -s 16M {spare} {spare}.partial")
     bed.on(primary, "systemctl start patroni")
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
     assert "pg_rewind exit code=0" in bed.on(primary, f"journalctl -u patroni -S @{began:.0f}")
-    assert bed.on(primary, f"ls {spare}", check=False) == ""
+    assert bed.on(primary, f"ls {spare}*", check=False) == ""
