@@ -10,6 +10,7 @@ from contextlib import nullcontext
 from pathlib import Path
 from random import SystemRandom
 
+from paramiko import SSHException
 from pyinfra import host, inventory, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import PyinfraError
@@ -54,7 +55,7 @@ class PyinfraControl:
             succeeded, output = inventory.get_host(host).run_shell_command(
                 line, _sudo=True, _timeout=COMMAND_SECONDS, _shell_executable=facts.MARKING_SHELL
             )
-        except (PyinfraError, OSError) as error:
+        except (PyinfraError, OSError, SSHException) as error:
             raise TargetError(f"{host}: {error}") from None
         if not succeeded:
             raise TargetError(f"{host}: {' / '.join(output.stderr_lines[-3:])}")

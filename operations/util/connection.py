@@ -42,6 +42,7 @@ def configure(config: Any) -> None:
     # Stop at the first failure: continuing with the other members could lose the quorum.
     config.FAIL_PERCENT = 0
     patches.hide_tracebacks()
+    patches.report_closed_connections()
     patches.remember_argument_types()
     patches.remember_connectors()
     patches.skip_source_of_callers()

@@ -1,7 +1,8 @@
 """Everything that reaches into pyinfra's internals. tests/operations/test_patches.py tests each."""
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import cache, partial
 from inspect import Traceback
 from traceback import walk_stack
@@ -35,6 +36,23 @@ def after_inventory(action: Callable[[], object]) -> None:
 def hide_tracebacks() -> None:
     """pyinfra prints a refusal in one line. gevent would print a traceback for every host first."""
     Hub.NOT_ERROR = (*Hub.NOT_ERROR, PyinfraError)
+
+
+def report_closed_connections() -> None:
+    """paramiko raises EOFError if a connection ends while a command starts, as in a reboot.
+
+    pyinfra would crash. With an OSError, only the command fails, and a wait connects again.
+    """
+
+    @contextmanager
+    def reporting() -> Iterator[None]:
+        try:
+            yield
+        except EOFError:
+            raise ConnectionError("the connection was closed") from None
+
+    for name in ("run_shell_command", "put_file"):
+        setattr(SSHConnector, name, reporting()(getattr(SSHConnector, name)))
 
 
 def remember_argument_types() -> None:

@@ -53,6 +53,21 @@ def test_a_function_runs_each_command(state: State) -> None:
     assert result == ("db1", "ran true")
 
 
+@pytest.mark.parametrize("method", ["run_shell_command", "put_file"])
+def test_a_closed_connection_is_an_error_that_pyinfra_expects(
+    method: str, state: State, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def close(connector: SSHConnector, command: str) -> None:
+        raise EOFError
+
+    for name in ("run_shell_command", "put_file"):
+        monkeypatch.setattr(SSHConnector, name, close)
+    patches.report_closed_connections()
+    (host,) = state.inventory
+    with pytest.raises(OSError, match="the connection was closed"):
+        getattr(host, method)("true")
+
+
 def test_the_types_of_the_global_arguments_are_evaluated_once() -> None:
     patches.remember_argument_types()
     assert all_global_arguments() == all_global_arguments()
