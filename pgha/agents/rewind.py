@@ -1,11 +1,11 @@
-"""Runs pg_rewind, and hides the primary's spare WAL segments from it.
+"""Runs pg_rewind, and hides the primary's spare and partial WAL segments from it.
 
     python3 rewind.py PG_REWIND ARGUMENT...
 
 pg_rewind copies all of pg_wal. Most of that are segments that wait to be reused: up to max_wal_size
-without any WAL that recovery would read. Nor does it read the .partial segment that each promotion
-leaves. No option leaves them out. So this program relays the connection, and adds a condition to
-the query that lists the files. All else passes unchanged.
+without any WAL that recovery would read. Recovery does not read the .partial segments of earlier
+promotions either. No option excludes these files. So this program relays the connection, and adds
+a condition to the query that lists the files. All else passes unchanged.
 """
 
 import asyncio
