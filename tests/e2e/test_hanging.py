@@ -207,3 +207,19 @@ def test_a_rewind_copies_no_spare_or_partial_segment(primary: str) -> None:
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
     assert "pg_rewind exit code=0" in bed.on(primary, f"journalctl -u patroni -S @{began:.0f}")
     assert bed.on(primary, f"ls {spare}*", check=False) == ""
+
+
+def test_a_replica_that_returns_last_replays_no_diverged_wal(primary: str) -> None:
+    began, replica = time.time(), replica_of(primary)
+    # The replica stops in the segment with the fork, and the old primary archives its own version.
+    bed.sql(primary, "SELECT pg_switch_wal()")
+    bed.wait_until("a write", can_write)
+    bed.on(replica, "systemctl stop patroni")
+    bed.on(primary, f"systemctl stop --no-block patroni; kill -KILL {steps.POSTMASTER}")
+    bed.wait_until("another primary", lambda: bed.primary().replace(primary, ""))
+    bed.on(primary, "systemctl start patroni")
+    ended = f"journalctl -u patroni -S @{began:.0f} -g 'pg_rewind exit code=0' -q || true"
+    bed.wait_until("the rewind", lambda: bed.on(primary, ended))
+    bed.on(replica, "systemctl start patroni")
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
+    assert "pg_rewind" not in bed.on(replica, f"journalctl -u patroni -S @{began:.0f}")

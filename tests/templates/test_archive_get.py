@@ -188,15 +188,19 @@ def test_only_a_primary_that_has_just_stopped_starts_later(
     assert (folder / "pauses").read_text().count("\n") == pauses
 
 
-def delayed_replica(folder: Path, archived: str, known: dict[int, str]) -> Archive:
-    """Return the script of a delayed replica that is catching up.
+def catching_up(
+    folder: Path, archived: str, known: dict[int, str], is_delayed: bool = True
+) -> Archive:
+    """Return the script of a replica that is catching up.
 
     + archived: a pattern for the files in the repository
     + known: the histories in pg_wal, by timeline
     """
-    archive = Archive(folder, is_delayed=True)
-    answer = f'case $3 in {archived}) truncate -s 16M "$4" ;; *) exit $(cat status) ;; esac'
+    archive = Archive(folder, is_delayed)
+    answer = f'case $3 in {archived}) : >"$4" ;; *) exit $(cat status) ;; esac'
     (folder / "pgbackrest").write_text(f'#!/bin/sh\necho "$*" >>log\n{answer}\n')
+    (folder / "pg_controldata").write_text("#!/bin/sh\necho 'Bytes per WAL segment:  16777216'\n")
+    (folder / "pg_controldata").chmod(0o755)
     archive.set_status(1)
     (folder / "pgha-archive-delivered").touch()
     (folder / "pg_wal").mkdir()
@@ -206,7 +210,7 @@ def delayed_replica(folder: Path, archived: str, known: dict[int, str]) -> Archi
 
 
 def test_a_delayed_replica_learns_of_a_new_timeline_first(tmp_path: Path) -> None:
-    archive = delayed_replica(tmp_path, f"{SEGMENT}|{HISTORY}", {})
+    archive = catching_up(tmp_path, f"{SEGMENT}|{HISTORY}", {})
     assert [archive.get(SEGMENT), archive.get(SEGMENT)] == [1, 1]
     assert archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") == 0
     (tmp_path / "pg_wal" / HISTORY).write_text("1\t0/3000000\tx\n\n2\t0/B000848\tx\n")
@@ -221,18 +225,25 @@ def test_a_delayed_replica_learns_of_a_new_timeline_first(tmp_path: Path) -> Non
         (SEGMENT, {3: "2\t0/B000000\tx"}, 0),
         (SEGMENT, {3: "2\t1/A0\tx"}, 0),
         (SEGMENT, {3: "2\t0/A000848\tx", 4: "2\t0/C000848\tx"}, 0),  # timeline 3 was abandoned
+        (SEGMENT, {3: "2\t0/A000848\tx", 5: "2\t0/C000848\tx"}, 0),
+        (SEGMENT, {5: "2\t0/A000848\tx\n\n4\t0/C000848\tx"}, 1),
+        (SEGMENT, {2: "1\t0/9000848\tx"}, 0),
+        (SEGMENT, {}, 0),
         ("0000001A000000A1000000FE", {27: "26\tA1/FF0000A0\tx"}, 0),
         ("0000001A000000A1000000FF", {27: "26\tA1/FF0000A0\tx"}, 1),
     ],
 )
-def test_a_delayed_replica_gets_no_wal_beyond_the_end_of_a_timeline(
-    tmp_path: Path, segment: str, known: dict[int, str], status: int
+@pytest.mark.parametrize("is_delayed", [False, True])
+def test_a_replica_gets_no_wal_beyond_the_end_of_a_timeline(
+    tmp_path: Path, segment: str, known: dict[int, str], status: int, is_delayed: bool
 ) -> None:
-    assert delayed_replica(tmp_path, segment, known).get(segment) == status
+    archive = catching_up(tmp_path, segment, known, is_delayed)
+    assert archive.get(segment) == status
+    assert archive.get(segment, f"{tmp_path}/rewound") == 0, "pg_rewind needs diverged WAL"
 
 
 def test_a_delayed_replica_looks_for_a_timeline_every_five_seconds(tmp_path: Path) -> None:
-    archive = delayed_replica(tmp_path, f"{SEGMENT}|{NEXT}", {})
+    archive = catching_up(tmp_path, f"{SEGMENT}|{NEXT}", {})
     assert [archive.get(SEGMENT), archive.get(NEXT)] == [0, 0]
     assert archive.queries == [SEGMENT, HISTORY, NEXT]
     archive.age(f"looked-{HISTORY}", 6)
