@@ -24,6 +24,7 @@ from pathlib import Path
 
 from chaos.target import TargetError
 from operations.packages.apt import APT, NO_MAIN_CLUSTER, PGDG_KEYRING, PGDG_SOURCES
+from operations.util import files
 from tests.bench import failover_page, goals, tables
 from tests.bench.tables import Figures, Round, Run
 from tests.testbed import control, image
@@ -229,9 +230,11 @@ def _install_packages(host: Host) -> None:
     system = system_of(TESTBED)
     if system.packages_source == "pgdg":
         suite = f"{platform.release}-pgdg"
-        source = f"deb [signed-by={PGDG_KEYRING}] {system.pgdg_apt_url} {suite} main"
+        source = files.render(
+            "system/pgdg.sources.j2", url=system.pgdg_apt_url, suite=suite, keyring=PGDG_KEYRING
+        )
         script += " && apt install -y --no-install-recommends postgresql-common ca-certificates"
-        script += f" && echo '{source}' >{PGDG_SOURCES} && apt update"
+        script += f" && echo {shlex.quote(source)} >{PGDG_SOURCES} && apt update"
     script += f" && apt install -y --no-install-recommends {' '.join(names)}"
     run(f"package installation on {host.name}", control.docker_exec(host.container, script))
 
