@@ -30,7 +30,7 @@ cluster: .venv/ready  ## create clusters/NAME with an inventory and settings: ma
 	@$(BIN)/python pgha_cli new clusters/$(NAME) </dev/null
 	@echo "Edit both, then run: .venv/bin/pyinfra clusters/$(NAME)/inventory.py deploy.py"
 
-demo: .venv/ready  ## deploy a cluster on six containers and check it (about five minutes)
+demo: .venv/ready  ## deploy a cluster on six containers and check it (about six minutes)
 	@$(BIN)/python -m tests.testbed.demo
 
 test: lint unit unit-slow short  ## run what must pass before a change lands (about half an hour)
