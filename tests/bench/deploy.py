@@ -35,6 +35,8 @@ from tests.testbed.system import system_of
 
 TESTBED = "pgha-bench"
 PARTS = ("demo", "first", "unchanged", "idle", "failover", "growth")
+# "failover" replaces the figures of `make bench-failover` with those of only three trials.
+PAGE_PARTS = tuple(part for part in PARTS if part != "failover")
 SIZES = (3, 7, 15)
 FAILOVERS = ("primary-killed", "primary-and-etcd-leader-killed", "switchover")
 PAGE = ROOT / "docs" / "figures" / "deploys.md"
@@ -71,7 +73,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     measured = attempt(lambda: measure(figures, options))
     page = tables.page(figures)
     print(page, goals.table(figures, failover_page.read()), sep="\n")
-    if measured and set(options.only) == set(PARTS):
+    if measured and set(options.only) >= set(PAGE_PARTS):
         PAGE.write_text(page)
         PAGE.with_suffix(".svg").write_text(tables.plot(figures))
     else:
@@ -83,7 +85,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def parser() -> argparse.ArgumentParser:
     """Return the parser of the command line."""
     parser = argparse.ArgumentParser(description=(__doc__ or "").splitlines()[0])
-    parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS, help="parts to measure")
+    parser.add_argument(
+        "--only", nargs="+", choices=PARTS, default=PAGE_PARTS, help="parts to measure"
+    )
     for name, default, purpose in (
         ("--pairs", 2, "alternating measurements of baseline and first deploy"),
         ("--rounds", 5, "deploys with nothing to do"),

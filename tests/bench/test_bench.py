@@ -129,6 +129,10 @@ def test_only_a_complete_run_replaces_the_page(
     assert deploy.PAGE.exists() == is_written
 
 
+def test_benchmark_of_deploys_keeps_the_figures_of_failovers() -> None:
+    assert "failover" not in deploy.parser().parse_args([]).only
+
+
 @pytest.mark.parametrize(
     ("layout", "program"),
     [("testbed/testbed.py", ["testbed/testbed.py"]), ("tests/testbed/x", ["-m", "tests.testbed"])],
