@@ -110,7 +110,7 @@ Python {python} and pyinfra {version("pyinfra")}.
 The hosts are containers on the same machine. pyinfra reaches them over SSH as an unprivileged user
 with sudo. All times are wall-clock seconds from one run.
 
-![Seconds of each command, for clusters of 3, 7 and 15 database hosts](deploys.svg)
+![Seconds of each command, for clusters of 3 and 7 database hosts](deploys.svg)
 """
 
 
@@ -152,8 +152,7 @@ def idle_cluster(idle: Mapping[str, float]) -> str:
     ordered = sorted(idle.items(), key=lambda item: -item[1])
     rows = [(name, f"{percent:.1f} %") for name, percent in ordered if percent >= 0.2]
     rows.append(("all programs", f"{sum(idle.values()):.1f} %"))
-    text = section("What an idle cluster uses", ["program, on all six hosts", "of one core"], rows)
-    return f"{text}\nMost of it is for HAProxy's health checks, which query Patroni over TLS.\n"
+    return section("What an idle cluster uses", ["program, on all six hosts", "of one core"], rows)
 
 
 def comparison(runs: dict[str, list[Run]]) -> str:
