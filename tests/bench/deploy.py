@@ -37,7 +37,7 @@ TESTBED = "pgha-bench"
 PARTS = ("demo", "first", "unchanged", "idle", "failover", "growth")
 # "failover" replaces the figures of `make bench-failover` with those of only three trials.
 PAGE_PARTS = tuple(part for part in PARTS if part != "failover")
-SIZES = (3, 7)  # 15 database hosts use up two cores while idle, so their health checks time out
+SIZES = (3, 7, 15)
 FAILOVERS = ("primary-killed", "primary-and-etcd-leader-killed", "switchover")
 PAGE = ROOT / "docs" / "figures" / "deploys.md"
 IDLE_SECONDS = 60.0

@@ -110,7 +110,7 @@ Python {python} and pyinfra {version("pyinfra")}.
 The hosts are containers on the same machine. pyinfra reaches them over SSH as an unprivileged user
 with sudo. All times are wall-clock seconds from one run.
 
-![Seconds of each command, for clusters of 3 and 7 database hosts](deploys.svg)
+![Seconds of each command, for clusters of 3, 7 and 15 database hosts](deploys.svg)
 """
 
 

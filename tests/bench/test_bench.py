@@ -174,7 +174,7 @@ def test_goals_compare_medians() -> None:
 def test_growth_compares_seconds_per_host(seconds: tuple[float, ...], speed: str) -> None:
     rounds = {
         nodes: [Round(1.5, Run(took, UNCHANGED.sent, []), 5.0)]
-        for nodes, took in zip((3, 7, 15), seconds, strict=True)
+        for nodes, took in zip(deploy.SIZES, seconds, strict=True)
     }
     assert f"grows {speed} the number" in tables.growth(rounds)
     assert tables.plot(Figures(rounds=rounds)).count('class="bar"') == 9
