@@ -101,6 +101,17 @@ def test_a_firewall_that_drops_only_new_connections_causes_no_vote(watched) -> N
     assert logged(began, "voted") == []
 
 
+def test_probes_do_not_fill_the_queue_of_a_slow_patroni(watched) -> None:
+    """The kernel would drop HAProxy's health checks, too."""
+    primary, _ = watched
+    dropped = "nstat -asz TcpExtListenOverflows | awk 'NR > 1 { print $2 }'"
+    waiting = "ss -Hltn sport = :8008 | awk '{ print $2 }'"
+    before = bed.on(primary, dropped)
+    delay = f"id={steps.PATRONI}; kill -s STOP $id; sleep 2; {waiting}; kill -s CONT $id"
+    assert int(bed.on(primary, delay)) > 5  # Patroni's default
+    assert int(bed.on(primary, dropped)) == int(before)
+
+
 @pytest.mark.long
 def test_the_settings_turn_the_votes_and_the_gate_off(cluster: None) -> None:
     bed.deploy("--data", "phases=patroni", "--data", "cluster_early_failover=False")
