@@ -44,6 +44,7 @@ def promotions(since: float, nodes: list[str]) -> list[str]:
 @pytest.fixture
 def watched(cluster: None) -> tuple[str, list[str]]:
     """The primary, and the replicas that watch it."""
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)  # this also queries PostgreSQL
     primary = bed.primary()
     steps.wait_for_early_failover(bed.TARGET, [primary])
     return primary, [node for node in bed.NODES if node != primary]
