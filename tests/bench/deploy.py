@@ -292,6 +292,7 @@ def run(what: str, command: Sequence[str], nodes: int = 3, tree: Tree = THIS_TRE
     )  # fmt: skip
     if process.returncode != 0:
         last_lines = process.stderr.strip().splitlines()[-LAST_LINES:]
+        last_lines += [line for line in process.stdout.splitlines() if " FAILED " in line]
         raise BenchError(f"{what} failed with exit status {process.returncode}", last_lines)
     return process.stdout
 

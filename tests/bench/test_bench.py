@@ -102,6 +102,13 @@ def test_error_shows_the_last_lines_of_the_command(capsys: pytest.CaptureFixture
     assert lines[-1] == "error: it failed with exit status 3"
 
 
+def test_error_shows_why_health_checks_failed() -> None:
+    script = "echo 'hosts ok'; echo 'etcd FAILED no leader'; exit 1"
+    with pytest.raises(BenchError) as error:
+        deploy.run("it", ["sh", "-c", script])
+    assert error.value.last_lines == ["etcd FAILED no leader"]
+
+
 @pytest.mark.parametrize(
     ("arguments", "fails", "is_written"),
     [
