@@ -125,7 +125,8 @@ def console(node: Node) -> str:
 def _reload(node: Node, tracked: str) -> str:
     """Return the command that reloads PgBouncer, or restarts it if that is necessary.
 
-    A reload applies every setting except for the port and track_extra_parameters.
+    A reload applies every setting except for the port, track_extra_parameters and listen_backlog.
+    The last one is not worth the clients' sessions, so it waits for the next restart.
     """
     psql = console(node)
     is_applied = (

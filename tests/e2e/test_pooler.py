@@ -32,6 +32,18 @@ def test_the_application_verifies_the_server_and_writes(cluster: None, address: 
         connection.execute(WRITE)
 
 
+def test_a_busy_pgbouncer_queues_clients_that_connect_at_once(cluster: None) -> None:
+    clients = f"for _ in {{1..1000}}; do : <>/dev/tcp/127.0.0.1/{bed.POOLED}; done"
+    waiting = f"ss -4Hltn sport = :{bed.POOLED} | awk '{{ print $2 }}'"
+    delay = (
+        f"id={steps.main_process('pgbouncer')}; kill -s STOP $id;"
+        f" timeout 2 bash -c '{clients}'; {waiting}; kill -s CONT $id"
+    )
+    assert int(bed.on(PROXIES[0], delay)) >= 1000
+    with bed.connect(bed.POOLED) as connection:
+        connection.execute(WRITE)
+
+
 SYSTEM_ROLES = {"postgres": "superuser", "replicator": "replication", "rewind_user": "rewind"}
 REJECTED: list[dict[str, str]] = [
     {"password": "wrong"},
