@@ -106,11 +106,12 @@ class Handshakes(Fact[dict[str, str] | None]):
     @override
     def command(self, address: str, directory: str, ports: dict[int, str]) -> StringCommand:
         certificate, key = (shlex.quote(f"{directory}/tls.{end}") for end in ("crt", "key"))
-        connect = f"timeout {HANDSHAKE_SECONDS} openssl s_client -cert {certificate} -key {key}"
+        connect = f"timeout {HANDSHAKE_SECONDS} openssl s_client"
         sources = {"file": f"cat {certificate}"}
         for port, protocol in ports.items():
-            starttls = f" -starttls {protocol}" if protocol else ""
-            sources[str(port)] = f"{connect} -connect {address}:{port}{starttls} </dev/null"
+            # PgBouncer cannot verify a client's certificate, and would log an error for it.
+            options = f"-starttls {protocol}" if protocol else f"-cert {certificate} -key {key}"
+            sources[str(port)] = f"{connect} -connect {address}:{port} {options} </dev/null"
         reports = [f"{source} 2>/dev/null | report {name}" for name, source in sources.items()]
         return StringCommand("\n".join([REPORT.strip(), *reports, "echo end"]))
 

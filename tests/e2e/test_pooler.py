@@ -44,6 +44,13 @@ def test_a_busy_pgbouncer_queues_clients_that_connect_at_once(cluster: None) -> 
         connection.execute(WRITE)
 
 
+def test_a_deploy_causes_no_tls_error_in_the_log(cluster: None) -> None:
+    """It connects to see which certificate PgBouncer presents."""
+    began = time.time()
+    assert bed.deploy().changes == []
+    assert "TLS" not in bed.on(PROXIES[0], f"journalctl -q -u pgbouncer --since @{began:.3f}")
+
+
 SYSTEM_ROLES = {"postgres": "superuser", "replicator": "replication", "rewind_user": "rewind"}
 REJECTED: list[dict[str, str]] = [
     {"password": "wrong"},

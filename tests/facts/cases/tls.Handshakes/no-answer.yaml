@@ -6,7 +6,7 @@ command: |-
     sed -n '/^-----BEGIN CERT/,/^-----END CERT/p'
   }
   cat /etc/pgha/pgbouncer/tls.crt 2>/dev/null | report file
-  timeout 5 openssl s_client -cert /etc/pgha/pgbouncer/tls.crt -key /etc/pgha/pgbouncer/tls.key -connect 10.0.0.31:6432 -starttls postgres </dev/null 2>/dev/null | report 6432
+  timeout 5 openssl s_client -connect 10.0.0.31:6432 -starttls postgres </dev/null 2>/dev/null | report 6432
   echo end
 output: |
   from file

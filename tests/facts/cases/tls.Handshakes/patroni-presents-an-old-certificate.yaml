@@ -6,8 +6,8 @@ command: |-
     sed -n '/^-----BEGIN CERT/,/^-----END CERT/p'
   }
   cat /etc/pgha/postgres/tls.crt 2>/dev/null | report file
-  timeout 5 openssl s_client -cert /etc/pgha/postgres/tls.crt -key /etc/pgha/postgres/tls.key -connect 10.0.0.11:8008 </dev/null 2>/dev/null | report 8008
-  timeout 5 openssl s_client -cert /etc/pgha/postgres/tls.crt -key /etc/pgha/postgres/tls.key -connect 10.0.0.11:5432 -starttls postgres </dev/null 2>/dev/null | report 5432
+  timeout 5 openssl s_client -connect 10.0.0.11:8008 -cert /etc/pgha/postgres/tls.crt -key /etc/pgha/postgres/tls.key </dev/null 2>/dev/null | report 8008
+  timeout 5 openssl s_client -connect 10.0.0.11:5432 -starttls postgres </dev/null 2>/dev/null | report 5432
   echo end
 output: |
   from file
