@@ -102,14 +102,32 @@ def test_a_firewall_that_drops_only_new_connections_causes_no_vote(watched) -> N
     assert logged(began, "voted") == []
 
 
-def test_probes_do_not_fill_the_queue_of_a_slow_patroni(watched) -> None:
-    """The kernel would drop HAProxy's health checks, too."""
+@pytest.mark.el
+@pytest.mark.debian_smoke
+def test_probes_and_health_checks_do_not_flood_the_log_of_patroni(watched) -> None:
+    """Patroni 4.0 logs a traceback for each connection that ends before it has answered."""
+    (primary, replicas), began = watched, time.time()
+    opened = "nstat -asz TcpActiveOpens | awk 'NR > 1 { print $2 }'"
+    before = int(bed.on(replicas[0], opened))
+    bed.wait_until("100 probes", lambda: int(bed.on(replicas[0], opened)) > before + 100)
+    journal = f"journalctl -q -o cat -u patroni --since @{began:.3f}"
+    tracebacks = {node: bed.on(node, journal).count("Traceback") for node in bed.NODES}
+    assert [tracebacks[node] for node in replicas] == [0] * len(replicas)
+    assert tracebacks[primary] < 5  # a probe that has to wait for the CPU can reach Patroni
+
+
+def test_a_slow_patroni_queues_more_than_five_connections(watched) -> None:
+    """Otherwise, the kernel would drop HAProxy's health checks."""
     primary, _ = watched
+    burst = f"for _ in {{1..20}}; do : <>/dev/tcp/{bed.HOSTS[primary].address}/8008; done"
     dropped = "nstat -asz TcpExtListenOverflows | awk 'NR > 1 { print $2 }'"
     waiting = "ss -Hltn sport = :8008 | awk '{ print $2 }'"
     before = bed.on(primary, dropped)
-    delay = f"id={steps.PATRONI}; kill -s STOP $id; sleep 2; {waiting}; kill -s CONT $id"
-    assert int(bed.on(primary, delay)) > 5  # Patroni's default
+    delay = (
+        f"id={steps.PATRONI}; kill -s STOP $id;"
+        f" timeout 2 bash -c '{burst}'; {waiting}; kill -s CONT $id"
+    )
+    assert int(bed.on(primary, delay)) >= 20
     assert int(bed.on(primary, dropped)) == int(before)
 
 

@@ -579,7 +579,7 @@ def test_haproxy_gets_only_keywords_that_its_version_supports(
     assert ("error-status" in text) == ("fall 5" in text) == error_status
     assert ("init-state" in text) == init_state
     rules = [line.count("http-check expect") for line in sections(text)["listen rw"]]
-    assert sum(rules) == (2 if error_status else 1), "HAProxy before 2.2 accepts one"
+    assert sum(rules) == (3 if error_status else 1), "HAProxy before 2.2 accepts one"
 
 
 def test_haproxy_accepts_its_configuration(tmp_path: Path) -> None:

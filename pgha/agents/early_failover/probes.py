@@ -2,6 +2,7 @@
 
 import os
 import socket
+import struct
 import subprocess
 import sys
 import time
@@ -84,7 +85,7 @@ class Prober:
     def _run(self) -> None:
         while True:
             target = self._target
-            # PostgreSQL may log each connection, so it is probed only in doubt.
+            # The kernel drops a probe if Patroni's queue is full. PostgreSQL has a longer one.
             ports = [self._api_port, self._port] if self._failures else [self._api_port]
             if target[0] and not answers(target[0], ports):
                 self._failures += target == self._target
@@ -105,9 +106,7 @@ def answers(address: str, ports: Sequence[int]) -> bool:
     with ExitStack() as stack:
         waiting = []
         for port in ports:
-            probe = stack.enter_context(socket.socket())
-            probe.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, MARK)
-            probe.setblocking(False)
+            probe = stack.enter_context(_new_probe())
             error = probe.connect_ex((address, port))
             if error in alive:
                 return True
@@ -118,6 +117,20 @@ def answers(address: str, ports: Sequence[int]) -> bool:
             if ended[0].getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) in alive:
                 return True
     return False
+
+
+def _new_probe() -> socket.socket:
+    """Return a socket that resets its connection instead of completing the TCP handshake.
+
+    So the probe ends in the other host's kernel. Patroni would start a thread for each complete
+    connection, and some versions would log a traceback.
+    """
+    probe = socket.socket()
+    probe.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, MARK)
+    probe.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)  # delays the last ACK by 0.2 s
+    probe.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    probe.setblocking(False)
+    return probe
 
 
 def is_acknowledged(table: str, address: str, port: int) -> bool:

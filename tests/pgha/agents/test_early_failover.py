@@ -6,6 +6,7 @@ import os
 import re
 import socket
 from dataclasses import replace
+from select import select
 from threading import Event
 from types import SimpleNamespace
 from typing import Any
@@ -403,8 +404,20 @@ def test_a_host_that_accepts_or_refuses_is_alive_and_one_that_drops_is_not(monke
     with socket.create_server(("127.0.0.1", 0), backlog=0) as server:
         address, port = server.getsockname()
         assert probes.answers(address, [port])
-        assert not probes.answers(address, [port])  # the kernel drops it: the backlog is full
+        with socket.socket() as client:
+            client.setblocking(False)
+            client.connect_ex((address, port))
+            select([server], [], [])
+            assert not probes.answers(address, [port])  # the kernel drops it: the backlog is full
     assert probes.answers(address, [port])
+
+
+def test_probes_do_not_reach_the_program_that_listens(monkeypatch):
+    """This one accepts nothing, so complete connections would fill its queue."""
+    monkeypatch.setattr(socket, "SO_MARK", socket.SO_KEEPALIVE)
+    with socket.create_server(("127.0.0.1", 0), backlog=10) as server:
+        address, port = server.getsockname()
+        assert all(probes.answers(address, [port]) for _ in range(100))
 
 
 def test_a_connection_is_alive_until_it_has_to_repeat_a_packet():
