@@ -38,6 +38,9 @@ PARTS = ("demo", "first", "unchanged", "idle", "failover", "growth")
 # "failover" replaces the figures of `make bench-failover` with those of only three trials.
 PAGE_PARTS = tuple(part for part in PARTS if part != "failover")
 SIZES = (3, 7, 15)
+# As many hosts as the smallest cluster has. If 18 hosts on two cores run their checks at once, the
+# primary gets a ninth of a core, and requests to it time out. Real hosts have cores of their own.
+CHECKED_AT_ONCE = 6
 FAILOVERS = ("primary-killed", "primary-and-etcd-leader-killed", "switchover")
 PAGE = ROOT / "docs" / "figures" / "deploys.md"
 IDLE_SECONDS = 60.0
@@ -171,7 +174,7 @@ def measure_unchanged(figures: Figures, rounds: int, nodes: int = 3) -> None:
         done = Round(
             connect=pyinfra_seconds(nodes, "exec", "--", "true"),
             deploy=deploy_unchanged(nodes),
-            verify=pyinfra_seconds(nodes, "verify.py", "-y"),
+            verify=pyinfra_seconds(nodes, "verify.py", "-y", "--parallel", str(CHECKED_AT_ONCE)),
         )
         figures.rounds.setdefault(nodes, []).append(done)
         say(f"{nodes} database hosts: {done}")

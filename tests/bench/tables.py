@@ -108,7 +108,8 @@ Measured by `make bench` with {cores} cores, {memory:.0f} GiB of memory, Linux {
 Python {python} and pyinfra {version("pyinfra")}.
 
 The hosts are containers on the same machine. pyinfra reaches them over SSH as an unprivileged user
-with sudo. All times are wall-clock seconds from one run.
+with sudo. All times are wall-clock seconds from one run. The health checks run on six hosts at a
+time, since all hosts share the cores.
 
 ![Seconds of each command, for clusters of 3, 7 and 15 database hosts](deploys.svg)
 """
