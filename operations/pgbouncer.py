@@ -126,7 +126,7 @@ def _reload(node: Node, tracked: str) -> str:
     """Return the command that reloads PgBouncer, or restarts it if that is necessary.
 
     A reload applies every setting except for the port, track_extra_parameters and listen_backlog.
-    The last one is not worth the clients' sessions, so it waits for the next restart.
+    A change of listen_backlog alone causes no restart, which would end all sessions.
     """
     psql = console(node)
     is_applied = (

@@ -105,7 +105,7 @@ def test_a_firewall_that_drops_only_new_connections_causes_no_vote(watched) -> N
 @pytest.mark.el
 @pytest.mark.debian_smoke
 def test_probes_and_health_checks_do_not_flood_the_log_of_patroni(watched) -> None:
-    """Patroni 4.0 logs a traceback for each connection that ends before it has answered."""
+    """Patroni 4.0 logs a traceback for each client that disconnects before the response."""
     (primary, replicas), began = watched, time.time()
     opened = "nstat -asz TcpActiveOpens | awk 'NR > 1 { print $2 }'"
     before = int(bed.on(replicas[0], opened))

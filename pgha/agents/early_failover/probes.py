@@ -122,8 +122,8 @@ def answers(address: str, ports: Sequence[int]) -> bool:
 def _new_probe() -> socket.socket:
     """Return a socket that resets its connection instead of completing the TCP handshake.
 
-    So the probe ends in the other host's kernel. Patroni would start a thread for each complete
-    connection, and some versions would log a traceback.
+    Only the other host's kernel sees it. A complete connection would cost Patroni CPU time, and
+    Patroni 4.0 would log a traceback.
     """
     probe = socket.socket()
     probe.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, MARK)
