@@ -1,6 +1,7 @@
 """The pages of the manual, for users who have the package and no checkout."""
 
 import re
+from difflib import get_close_matches
 from pathlib import Path
 
 from pgha import PROJECT
@@ -35,7 +36,9 @@ def text(page: str, heading: str = "") -> str:
     link, wanted = Path(name.lower()), heading or anchor
     path = pages().get(f"{link.parent.name}/{link.stem}") or pages().get(link.stem)
     if path is None:
-        raise ClusterError(f"the manual has no page {name!r}", "`pgha docs` lists the pages.")
+        similar = get_close_matches(link.stem, pages(), n=1)
+        hint = f"Did you mean {similar[0]}?" if similar else "`pgha docs` lists the pages."
+        raise ClusterError(f"the manual has no page {name!r}", hint)
     content = FRONT_MATTER.sub("", path.read_text(encoding="utf-8"))
     if not wanted:
         return content

@@ -32,6 +32,15 @@ def test_what_the_manual_lacks_is_refused(page: str) -> None:
 
 
 @pytest.mark.parametrize(
+    ("page", "hint"),
+    [("Upgrade", "Did you mean upgrades"), ("docs/fail-over.md", "mean failover"), ("x", "lists")],
+)
+def test_a_similar_page_is_suggested(page: str, hint: str) -> None:
+    with pytest.raises(ClusterError, match=hint):
+        manual.text(page)
+
+
+@pytest.mark.parametrize(
     ("old", "new", "heading"),
     [("databases", "cdc", "replicate changes"), ("leaving", "hosts", "remove a lost host")],
 )
