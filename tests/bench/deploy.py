@@ -38,7 +38,7 @@ PARTS = ("demo", "first", "unchanged", "idle", "failover", "growth")
 # "failover" replaces the figures of `make bench-failover` with those of only three trials.
 PAGE_PARTS = tuple(part for part in PARTS if part != "failover")
 SIZES = (3, 7, 15)
-# As many hosts as the smallest cluster has. If 18 hosts on two cores run their checks at once, the
+# The smallest cluster has six hosts. If 18 hosts on two cores run their checks at once, the
 # primary gets a ninth of a core, and requests to it time out. Real hosts have cores of their own.
 CHECKED_AT_ONCE = 6
 FAILOVERS = ("primary-killed", "primary-and-etcd-leader-killed", "switchover")

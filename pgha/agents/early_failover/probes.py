@@ -85,7 +85,7 @@ class Prober:
     def _run(self) -> None:
         while True:
             target = self._target
-            # The kernel drops a probe if Patroni's queue is full. PostgreSQL has its own.
+            # The kernel drops a probe if Patroni's queue is full. PostgreSQL has its own queue.
             ports = [self._api_port, self._port] if self._failures else [self._api_port]
             if target[0] and not answers(target[0], ports):
                 self._failures += target == self._target
