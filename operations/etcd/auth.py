@@ -161,6 +161,7 @@ def _etcdctl_script(node: Node, secrets: Secrets) -> File:
         patroni_user=secrets.etcd_patroni_user,
         identity=ServiceIdentity("etcd", node.name),
         ca_file=CA_FILE,
+        port=node.cluster.etcd.client_port,
     )
     return File(ETCDCTL, content, mode="700")
 

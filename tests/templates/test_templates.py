@@ -210,7 +210,7 @@ def test_etcdctl_of_root_uses_the_certificate_and_the_password(platform: str) ->
     lines = text_of(platform, "node1", ETCDCTL).splitlines()
     assert lines[0] == "#!/bin/sh"
     assert lines[-1] == 'exec etcdctl "$@"'
-    pairs = [line.removeprefix("export ").partition("=") for line in lines if "=" in line]
+    pairs = [line.removeprefix("export ").partition("=") for line in lines if line[:6] == "export"]
     assert {name: value for name, _, value in pairs} == {
         "ETCDCTL_USER": SECRETS.etcd_root_user,
         "ETCDCTL_PASSWORD": SECRETS.etcd_root,
@@ -221,16 +221,29 @@ def test_etcdctl_of_root_uses_the_certificate_and_the_password(platform: str) ->
     }
 
 
+def passed_to_etcdctl(variable: str, folder: Path, *arguments: str) -> str:
+    """Run root's etcdctl of a cluster with its own port, and return a variable that it sets."""
+    case = {"facts": BARE, "cluster": {"etcd_client_port": 2381}}
+    text = harness.run(etcd_auth.update_credentials, case).files[ETCDCTL]
+    (folder / "etcdctl").write_text(f'#!/bin/sh\nprintf %s "${variable}"\n')
+    (folder / "etcdctl").chmod(0o700)
+    command = ["/bin/sh", "-c", text, ETCDCTL, *arguments]
+    return subprocess.check_output(
+        command, stderr=subprocess.STDOUT, text=True, env={"PATH": str(folder)}
+    )
+
+
 @pytest.mark.parametrize("password", ["two words 12", "a'quote-12345", "$(id)`id`;#&|\\x"])
 def test_etcdctl_of_root_does_not_alter_the_password(password: str, tmp_path: Path) -> None:
     with patch.object(harness, "SECRETS", replace(SECRETS, etcd_root=password)):
-        text = harness.run(etcd_auth.update_credentials, {"facts": BARE}).files[ETCDCTL]
-    (tmp_path / "etcdctl").write_text('#!/bin/sh\nprintf %s "$ETCDCTL_PASSWORD"\n')
-    (tmp_path / "etcdctl").chmod(0o700)
-    done = subprocess.run(
-        ["/bin/sh", "-c", text], capture_output=True, text=True, env={"PATH": str(tmp_path)}
-    )
-    assert (done.stdout, done.stderr) == (password, "")
+        assert passed_to_etcdctl("ETCDCTL_PASSWORD", tmp_path) == password
+
+
+def test_etcdctl_of_root_uses_the_port_of_the_cluster_by_default(tmp_path: Path) -> None:
+    endpoints = partial(passed_to_etcdctl, "ETCDCTL_ENDPOINTS", tmp_path, "member", "list")
+    assert endpoints() == "https://127.0.0.1:2381"
+    assert endpoints("--endpoints", "https://node2:2381") == ""
+    assert endpoints("--endpoints=https://node2:2381") == ""
 
 
 def test_all_files_name_the_same_stanza() -> None:

@@ -14,4 +14,9 @@ commands:
     export ETCDCTL_KEY=/etc/pgha/etcd/tls.key
     # A proxy in /etc/environment is for the internet only.
     export NO_PROXY='*'
+    # etcdctl refuses this variable together with the option.
+    case "$*" in
+    *--endpoints*) ;;
+    *) export ETCDCTL_ENDPOINTS="${ETCDCTL_ENDPOINTS:-https://127.0.0.1:2379}" ;;
+    esac
     exec etcdctl "$@"
