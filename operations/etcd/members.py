@@ -25,7 +25,7 @@ from operations.util.errors import ABOVE
 from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.wait import look_at, retry, wait_until
-from pgha.cluster import Cluster, Node
+from pgha.cluster import ETCDCTL, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.metrics import PORTS
@@ -164,7 +164,13 @@ def _desired_files(node: Node) -> list[File | Directory]:
         Directory(node.cluster.etcd.data_dir, "etcd", "etcd", "700"),
         File(
             DROP_IN,
-            files.render("etcd/service.conf.j2", start_file=paths.start_file, data=paths.data),
+            files.render(
+                "etcd/service.conf.j2",
+                start_file=paths.start_file,
+                data=paths.data,
+                etcdctl=ETCDCTL,
+                port=node.cluster.etcd.client_port,
+            ),
         ),
         File(
             paths.environment,

@@ -112,12 +112,17 @@ def test_commits_wait_for_no_replica_with_async_durability(cluster: None) -> Non
 
 @pytest.mark.long
 def test_writes_continue_while_all_etcd_members_are_down(cluster: None) -> None:
-    """This lasts for twice the leader lock TTL."""
+    """The last member stops while Patroni waits for its answer. Writes last for twice the TTL."""
     before, primary = timeline(), bed.primary()
-    with stopped("etcd", bed.NODES), bed.connect(bed.RW) as connection:
-        end = time.monotonic() + 40
-        while time.monotonic() < end:
-            connection.execute(WRITE)
+    log = f"journalctl -qu patroni --since @{int(time.time())} -g 'failsafe mode is enabled'"
+    with stopped("etcd", replicas()), bed.connect(bed.RW) as connection:
+        bed.wait_until(
+            "failsafe mode", lambda: bed.on(primary, log, check=False), deadlines.SERVICE_BACK
+        )
+        with stopped("etcd", [primary]):
+            end = time.monotonic() + 40
+            while time.monotonic() < end:
+                connection.execute(WRITE)
     bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
     assert (timeline(), bed.primary()) == (before, primary)
 
