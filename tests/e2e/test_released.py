@@ -90,11 +90,10 @@ def replica(folder: Path) -> str:
     return "shop-node2" if str(address).endswith(".11") else "shop-node1"
 
 
-def test_this_version_continues_with_the_cluster(inventory: Path, released: Path) -> None:
+def test_this_version_continues_with_the_cluster(inventory: Path) -> None:
     started = [bed.sql(node, "SELECT pg_postmaster_start_time()") for node in bed.NODES]
     output = run(bed.ROOT, str(inventory), "deploy.py", "-y")
-    if released.name == "eb387fa":
-        assert "restarts services whose units differ" in output, "restarts are announced"
+    assert "restarts services whose units differ" in output, "restarts are announced"
     assert [bed.sql(node, "SELECT pg_postmaster_start_time()") for node in bed.NODES] == started
     assert "pgha-pre-promote" in bed.on("node1", "cat /etc/patroni/config.yml")
     assert query("SELECT count(*) FROM orders", inventory.parent) == [(1000,)]
