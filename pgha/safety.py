@@ -48,7 +48,7 @@ def etcd_start(
 ) -> EtcdStart:
     """Return how etcd on `host` starts; raises ClusterError if committed data could be lost.
 
-    + local: what the disks show, by host name; needed for all etcd hosts if `members` is None
+    + local: what the disks show, by host name; needed for all that answer if `members` is None
     + members: the member list of the running cluster; None if no quorum answered
 
     The fault to prevent: a member loses its disk and starts again, empty, under its old identity.
@@ -75,6 +75,24 @@ def etcd_start(
             ' see "etcd has lost its quorum" in docs/etcd.md.',
         )
     return "first start"
+
+
+def require_etcd_answers(unreachable: Sequence[str], members: int, is_reset: bool) -> None:
+    """Raise ClusterError unless the members that have answered may form a new cluster alone.
+
+    + unreachable: members that the user has excluded; otherwise the run would not have started
+    + is_reset: this host has been configured for etcd, but is not marked as a former member
+
+    An unreachable member may have the only data, for example if all others are new hosts. So it is
+    left out only if the user has given up the old cluster by removing that mark.
+    """
+    if unreachable and not (is_reset and 2 * len(unreachable) < members):
+        raise ClusterError(
+            f"cannot create a new etcd cluster: {', '.join(unreachable)} may have etcd data, and"
+            " could not be reached",
+            "Start each of these hosts. If one is lost permanently,"
+            ' see "etcd has lost its quorum" in docs/etcd.md.',
+        )
 
 
 def would_lose_quorum(members: int, healthy: int) -> bool:

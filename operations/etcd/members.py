@@ -11,10 +11,12 @@ prevent this:
 So a member without data stays down until `join_or_restart` has replaced it with a new member.
 """
 
+from contextlib import suppress
 from dataclasses import dataclass
 
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
+from pyinfra.api.exceptions import ConnectError
 
 from facts.etcd import EtcdMembers, EtcdVotes
 from facts.files import ComponentState, FilesAndUnits
@@ -29,7 +31,14 @@ from pgha.cluster import ETCDCTL, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.metrics import PORTS
-from pgha.safety import EtcdLocal, EtcdMember, EtcdStart, etcd_start, would_lose_quorum
+from pgha.safety import (
+    EtcdLocal,
+    EtcdMember,
+    EtcdStart,
+    etcd_start,
+    require_etcd_answers,
+    would_lose_quorum,
+)
 from pgha.tls import CA_FILE, ServiceIdentity
 
 UNIT = "etcd.service"
@@ -79,13 +88,12 @@ def start(node: Node) -> Commands:
     if _is_running(current) and paths.is_member(current):
         host.noop("already running")
         return
-    start_mode = _start_mode(node, paths, current)
+    start_mode, answered = _start_mode(node, paths, current)
     if start_mode == "join":
         host.noop("joins the running cluster in the next step")
         return
     if start_mode == "first start":
-        members = [f"{m.name}={node.cluster.etcd_peer_url(m)}" for m in node.cluster.etcd_members]
-        yield from files.write([_start_file(node, paths, "new", members)])
+        yield from files.write([_first_start_file(node, paths, current, answered)])
     changed = files.differing(desired, current)
     if start_mode == "keep" and changed:
         yield from _update_peer_url(node)
@@ -172,18 +180,20 @@ def _desired_files(node: Node) -> list[File | Directory]:
                 port=node.cluster.etcd.client_port,
             ),
         ),
-        File(
-            paths.environment,
-            files.render(
-                "etcd/etcd.env.j2",
-                cluster=node.cluster,
-                host=node.host,
-                identity=ServiceIdentity("etcd", node.name),
-                ca_file=CA_FILE,
-                metrics_port=PORTS["etcd"],
-            ),
-        ),
+        _environment(node, paths),
     ]
+
+
+def _environment(node: Node, paths: _Paths) -> File:
+    content = files.render(
+        "etcd/etcd.env.j2",
+        cluster=node.cluster,
+        host=node.host,
+        identity=ServiceIdentity("etcd", node.name),
+        ca_file=CA_FILE,
+        metrics_port=PORTS["etcd"],
+    )
+    return File(paths.environment, content)
 
 
 def _start_file(node: Node, paths: _Paths, cluster_state: str, members: list[str]) -> File:
@@ -197,18 +207,36 @@ def _start_file(node: Node, paths: _Paths, cluster_state: str, members: list[str
     return File(paths.start_file, content)
 
 
-def _start_mode(node: Node, paths: _Paths, current: ComponentState) -> EtcdStart:
+def _first_start_file(node: Node, paths: _Paths, current: ComponentState, names: list[str]) -> File:
+    """Return the start file for a new cluster of the named members, if they may form one.
+
+    A lost member is not listed: until all have started once, etcd reports version 3.0, with which
+    Patroni cannot work.
+    """
+    cluster = node.cluster
+    unreachable = [member.name for member in cluster.etcd_members if member.name not in names]
+    # The content counts, because the package may bring a file of the same name.
+    is_reset = files.matches(_environment(node, paths), current["paths"].get(paths.environment))
+    require_etcd_answers(unreachable, len(cluster.etcd_members), is_reset)
+    members = [member for member in cluster.etcd_members if member.name in names]
+    pairs = [f"{member.name}={cluster.etcd_peer_url(member)}" for member in members]
+    return _start_file(node, paths, "new", pairs)
+
+
+def _start_mode(node: Node, paths: _Paths, current: ComponentState) -> tuple[EtcdStart, list[str]]:
+    """Return how this member starts, and the members whose disks were read for that decision."""
     local = {node.name: paths.local(current)}
     members = None
     if not local[node.name].has_data:
         members = read(EtcdMembers, fresh=True, endpoints=node.cluster.etcd_endpoints)
         if members is None:
-            others = [member for member in node.cluster.etcd_members if member != node.host]
-            local |= {member.name: _read_local(member, paths) for member in others}
+            for other in (member for member in node.cluster.etcd_members if member != node.host):
+                with suppress(ConnectError):
+                    local[other.name] = _read_local(other, paths)
         # In a preview, a new host has neither etcdctl nor a certificate yet.
         for name in () if state.is_executing else [name for name in local if local[name].formed]:
             members = members or read(EtcdMembers, on=name, endpoints=node.cluster.etcd_endpoints)
-    return etcd_start(node.name, local, members)
+    return etcd_start(node.name, local, members), list(local)
 
 
 def _read_local(member: Host, paths: _Paths) -> EtcdLocal:

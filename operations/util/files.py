@@ -131,7 +131,7 @@ def differing(
     desired: Sequence[File | Directory], current: ComponentState
 ) -> list[File | Directory]:
     """Return the items that are missing or differ on the host; `--diff` prints how."""
-    changed = [item for item in desired if not _matches(item, current["paths"].get(item.path))]
+    changed = [item for item in desired if not matches(item, current["paths"].get(item.path))]
     if state.config.DIFF:
         for item in changed:
             if isinstance(item, File):
@@ -176,7 +176,8 @@ def is_stale(current: ComponentState, unit: str, paths: Sequence[str]) -> bool:
     )
 
 
-def _matches(item: File | Directory, current: PathState | None) -> bool:
+def matches(item: File | Directory, current: PathState | None) -> bool:
+    """Return whether a path has an item's content, mode and owner."""
     if current is None:
         return False
     checksum = (
