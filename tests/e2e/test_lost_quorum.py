@@ -1,0 +1,160 @@
+"""The steps of docs/etcd.md for a lost quorum, as printed, while a client writes."""
+
+import json
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from itertools import count
+from typing import Any
+
+import psycopg
+import pytest
+
+from chaos import steps
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.checks import broken, verify
+from tests.e2e.support.documentation import adapted, printed
+from tests.e2e.support.restores import replace_hosts
+
+pytestmark = pytest.mark.long
+
+
+def run_on(host: str, text: str) -> str:
+    """Run the page's first commands that contain a text."""
+    return bed.on(host, f"set -e\n{adapted(printed('etcd', text))}")
+
+
+def write(acknowledged: list[int], stopped: threading.Event) -> None:
+    numbers = count()
+    while not stopped.wait(0.1):
+        with suppress(psycopg.OperationalError, psycopg.InternalError), bed.connect(bed.RW) as app:
+            while not stopped.wait(0.02):
+                app.execute("INSERT INTO written VALUES (%s)", [number := next(numbers)])
+                acknowledged.append(number)
+
+
+def wait_for_a_write(acknowledged: list[int]) -> None:
+    before = len(acknowledged)
+    bed.wait_until("a write", lambda: len(acknowledged) > before, deadlines.FAILOVER)
+
+
+@pytest.fixture
+def acknowledged(cluster: None) -> Iterator[list[int]]:
+    """The numbers that a client has committed so far."""
+    numbers: list[int] = []
+    stopped = threading.Event()
+    with bed.connect(bed.RW) as app:
+        app.execute("DROP TABLE IF EXISTS written; CREATE TABLE written (number int)")
+    with ThreadPoolExecutor() as pool:
+        writer = pool.submit(write, numbers, stopped)
+        try:
+            wait_for_a_write(numbers)
+            yield numbers
+        finally:
+            stopped.set()
+    writer.result()
+
+
+def lose_etcd_data(hosts: list[str]) -> None:
+    """Remove the data of some members, and wait for the primary's failsafe mode."""
+    primary = bed.primary()
+    log = f"journalctl -qu patroni --since @{int(time.time())} -g 'failsafe mode is enabled'"
+    for host in hosts:
+        run_on(host, "sudo rm -rf /var/lib/etcd/pgha")
+    bed.wait_until(
+        "failsafe mode", lambda: bed.on(primary, log, check=False), deadlines.SERVICE_BACK
+    )
+
+
+def assert_repaired(acknowledged: list[int]) -> None:
+    bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
+    wait_for_a_write(acknowledged)
+    expected = set(acknowledged)
+    with bed.connect(bed.RW) as app:
+        assert expected - {number for (number,) in app.execute("TABLE written")} == set()
+    assert bed.on("node1", f"{bed.ETCDCTL} member list").count("started") == len(bed.NODES)
+    code, checks = verify()
+    assert code == 0, checks
+
+
+def test_the_only_member_with_data_forms_a_new_cluster(acknowledged: list[int]) -> None:
+    primary = bed.primary()
+    survivor = next(node for node in bed.NODES if node != primary)
+    lose_etcd_data([node for node in bed.NODES if node != survivor])
+    assert run_on(survivor, "sudo ls") == "member"
+    (member,) = run_on(survivor, "ETCD_FORCE_NEW_CLUSTER").splitlines()[1:]
+    assert survivor in member
+    run_on(survivor, "sudo rm /etc/default/etcd-start")
+    bed.deploy()
+    assert_repaired(acknowledged)
+    assert bed.primary() == primary
+
+
+def last_primary() -> str:
+    """Return the member with the latest line, which Patroni begins with its date."""
+    lines = {node: bed.on(node, printed("etcd", "with the lock"), False) for node in bed.NODES}
+    return max(lines, key=lambda node: lines[node].partition("]: ")[2])
+
+
+def most_advanced_replica(host: str) -> str:
+    def position(member: dict[str, Any]) -> tuple[int, int]:
+        wal = member["xlog"]
+        return member["timeline"], max(wal["received_location"], wal["replayed_location"])
+
+    output = bed.on(host, adapted(printed("etcd", "for address in")))
+    members = [json.loads(line) for line in output.splitlines() if line]
+    return str(max(members, key=position)["patroni"]["name"])
+
+
+def create_etcd(chosen: str, members: list[str], *options: str) -> None:
+    """Do steps 2 to 5. Without the archive, a member has only the commits that it has received."""
+    with broken("pgbackrest", "systemctl stop ssh", "systemctl start ssh"):
+        for node in reversed(members):
+            run_on(node, "sudo systemctl stop patroni")
+    bed.deploy("--data", "phases=etcd", *options)
+    run_on(chosen, "sudo systemctl start patroni")
+    bed.wait_until("the promotion", lambda: bed.primary() == chosen, deadlines.FAILOVER)
+    bed.deploy(*options)
+
+
+def restart_database_hosts() -> None:
+    """Cut their power, and wait for Patroni. Without etcd, a host never finishes its boot."""
+    log = f"journalctl -qu patroni --since @{int(time.time())} -g 'waiting on etcd'"
+    for action in ("kill", "start"):
+        bed.docker(action, *map(bed.container, reversed(bed.NODES)))
+    bed.wait_until(
+        "the start of Patroni",
+        lambda: all(bed.on(node, log, check=False) for node in bed.NODES),
+        deadlines.SERVICE_BACK,
+    )
+
+
+@pytest.mark.parametrize("loses_power", [False, True])
+def test_without_any_etcd_data_the_last_primary_continues(
+    acknowledged: list[int], loses_power: bool
+) -> None:
+    """The first member stops last, so it has commits that the others lack."""
+    if bed.primary() != "node1":
+        steps.switch_over(bed.TARGET, ["node1"])
+    lose_etcd_data(bed.NODES)
+    assert "has no quorum" in bed.pyinfra("deploy.py", "-y").stderr
+    wait_for_a_write(acknowledged)
+    if loses_power:
+        restart_database_hosts()
+    create_etcd(last_primary(), bed.NODES)
+    assert_repaired(acknowledged)
+    assert bed.primary() == "node1"
+
+
+def test_without_any_etcd_data_a_replica_replaces_a_lost_primary(acknowledged: list[int]) -> None:
+    lost = bed.primary()
+    replicas = [node for node in bed.NODES if node != lost]
+    lose_etcd_data(bed.NODES)
+    bed.docker("kill", bed.container(lost))
+    create_etcd(most_advanced_replica(replicas[0]), replicas, "--exclude", lost)
+    wait_for_a_write(acknowledged)
+    bed.deploy(*replace_hosts(lost))
+    assert_repaired(acknowledged)
