@@ -103,8 +103,12 @@ def wait_for_all() -> None:
 
 
 def retry(command: StringCommand, tries: int) -> StringCommand:
-    """Return a command that retries `command` every second until it succeeds, `tries` times."""
+    """Return a command that retries `command` every second until it succeeds, `tries` times.
+
+    The retries of a killed run would take locks that the next run needs. So they end when `echo`
+    fails, which it does once the connection is closed.
+    """
     return StringCommand(
         "tries=0; until", command,
-        f"; do tries=$((tries + 1)); [ $tries -lt {tries} ] || exit 1; sleep 1; done",
+        f"; do tries=$((tries + 1)); [ $tries -lt {tries} ] && echo >&2 || exit 1; sleep 1; done",
     )  # fmt: skip

@@ -1,14 +1,18 @@
 """A wait ends when the state is there, after a time without progress, or after repeated errors."""
 
+import os
+import subprocess
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
+from pyinfra.api import StringCommand
 from pyinfra.context import ctx_host, ctx_state
 
 from operations.util import wait
-from operations.util.wait import Seen, wait_until
+from operations.util.wait import Seen, retry, wait_until
 from pgha.errors import ClusterError
 from pgha.systems.logs import Cause
 
@@ -100,3 +104,13 @@ def test_progress_shows_only_fatal_errors(clock: Clock, messages: list[str]) -> 
 
 def test_fatal_errors_of_others_do_not_end_work(clock: Clock) -> None:
     wait_until("a primary", lambda: clock.now > 900, 600, "", lambda: True, lambda: FATAL)
+
+
+def test_retries_end_with_the_connection(tmp_path: Path) -> None:
+    """sshd closes the output of a killed run, but leaves its command running."""
+    loop = retry(StringCommand("{ echo try >>tries; false; }"), tries=3).get_raw_value()
+    reader, writer = os.pipe()
+    os.close(reader)
+    assert subprocess.call(["sh", "-c", loop], cwd=tmp_path, stdout=writer, stderr=writer) != 0
+    os.close(writer)
+    assert (tmp_path / "tries").read_text() == "try\n"

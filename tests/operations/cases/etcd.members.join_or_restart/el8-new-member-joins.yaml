@@ -7,7 +7,7 @@ facts:
   EtcdVotes: [node1, node2, node3]
 commands:
 - systemctl stop etcd.service
-- 'tries=0; until /usr/local/sbin/pgha-etcdctl --endpoints https://10.0.0.11:2379,https://10.0.0.12:2379,https://10.0.0.13:2379 member add node1 --peer-urls=https://10.0.0.11:2380 ; do tries=$((tries + 1)); [ $tries -lt 15 ] || exit 1; sleep 1; done'
+- 'tries=0; until /usr/local/sbin/pgha-etcdctl --endpoints https://10.0.0.11:2379,https://10.0.0.12:2379,https://10.0.0.13:2379 member add node1 --peer-urls=https://10.0.0.11:2380 ; do tries=$((tries + 1)); [ $tries -lt 15 ] && echo >&2 || exit 1; sleep 1; done'
 - command: write /etc/etcd/etcd.conf-start root:root 644
   stdin_has:
   - |

@@ -8,4 +8,4 @@ facts:
   EtcdMembers: [1a node1 10.0.0.11, 2b node2 10.0.0.12 learner]
 noop: already running with this configuration
 commands:
-- tries=0; until /usr/local/sbin/pgha-etcdctl --endpoints https://10.0.0.11:2379,https://10.0.0.13:2379 member promote 2b ; do tries=$((tries + 1)); [ $tries -lt 120 ] || exit 1; sleep 1; done
+- tries=0; until /usr/local/sbin/pgha-etcdctl --endpoints https://10.0.0.11:2379,https://10.0.0.13:2379 member promote 2b ; do tries=$((tries + 1)); [ $tries -lt 120 ] && echo >&2 || exit 1; sleep 1; done

@@ -12,7 +12,7 @@ facts:
     version: "18"
     backups: [{repository: 1, label: x, type: full, stopped: 1, size: 1}, {repository: 3, label: y, type: full, stopped: 1, size: 1}]
 commands:
-- 'tries=0; until cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stanza-create ; do tries=$((tries + 1)); [ $tries -lt 60 ] || exit 1; sleep 1; done'
+- 'tries=0; until cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stanza-create ; do tries=$((tries + 1)); [ $tries -lt 60 ] && echo >&2 || exit 1; sleep 1; done'
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha check
 - systemctl start --no-block pgbackrest-backup-offsite@full.service
 - systemctl reset-failed 'pgbackrest-backup-offsite@*.service'

@@ -2,4 +2,4 @@ host: pgbackrest
 arguments: {plan: {is_other_database: true}}
 facts: {PgbackrestInfo: {stanza: false}}
 commands:
-- tries=0; until cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stanza-create ; do tries=$((tries + 1)); [ $tries -lt 60 ] || exit 1; sleep 1; done
+- tries=0; until cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stanza-create ; do tries=$((tries + 1)); [ $tries -lt 60 ] && echo >&2 || exit 1; sleep 1; done
