@@ -75,7 +75,7 @@ def assert_repaired(acknowledged: list[int]) -> None:
     expected = set(acknowledged)
     with bed.connect(bed.RW) as app:
         assert expected - {number for (number,) in app.execute("TABLE written")} == set()
-    assert bed.on("node1", f"{bed.ETCDCTL} member list").count("started") == len(bed.NODES)
+    assert bed.on("node1", f"{bed.ETCDCTL} member list").count(" started") == len(bed.NODES)
     code, checks = verify()
     assert code == 0, checks
 
