@@ -186,6 +186,17 @@ def test_a_primary_that_leaves_hands_over_and_loses_its_data_last(script: Script
     )
 
 
+def test_only_one_host_asks_etcd_while_a_member_leaves(
+    script: Script, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Another host could ask during the election that follows the removal of etcd's leader."""
+    groups = '{"node3": ["postgres"], "pgbackrest": ["pgbackrest", "etcd"]}'
+    monkeypatch.setenv("PGHA_GROUPS", groups)
+    run = script("day2/remove.py", leaving="@fake/node3")
+    assert run.code == 0, run.stderr[-2000:]
+    assert run.hosts("Remove etcd members, one at a time") == {"node1"}
+
+
 def test_a_removal_continues_when_the_others_have_closed_their_ports(
     script: Script, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -69,11 +69,12 @@ def drop_slots(node: Node, plan: Plan) -> Commands:
 def leave_etcd(node: Node) -> Commands:
     """Remove the members that the inventory lacks, while they still run.
 
-    Stopped first, one of two members would take the quorum with it. Call this on all etcd hosts.
+    Stopped first, one of two members would take the quorum with it. Call this on one host only:
+    the removal of the leader causes an election, during which another host finds etcd unhealthy.
     """
-    source, members = planning.etcd_to_remove(node.cluster)
-    if source != node.name or not members:
-        host.noop("there are none, or another host removes them")
+    _, members = planning.etcd_to_remove(node.cluster)
+    if not members:
+        host.noop("there are none")
         return
     while members:
         if state.is_executing:

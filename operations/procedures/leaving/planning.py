@@ -50,6 +50,7 @@ class Plan:
     + cluster: what remains
     + members, proxies: the database and HAProxy hosts that stay, without those that are new
     + primary: the name of the primary if it leaves, otherwise ""
+    + etcd_host: the name of the host that changes etcd's member list
     """
 
     cluster: Cluster
@@ -57,6 +58,7 @@ class Plan:
     members: tuple[Host, ...]
     proxies: tuple[Host, ...]
     primary: str = ""
+    etcd_host: str = ""
 
     def departure(self, name: str) -> Departure | None:
         return next((each for each in self.departures if each.host.name == name), None)
@@ -104,9 +106,9 @@ def make(node: Node) -> Plan:
         )
     reported = read_members(plan)
     primary = removal.primary_to_move(reported, [host.name for host in members])
-    etcd_to_remove(cluster)
+    etcd_host, _ = etcd_to_remove(cluster)
     _refuse_out_of_reach(node, plan, reported)
-    return replace(plan, primary=primary)
+    return replace(plan, primary=primary, etcd_host=etcd_host)
 
 
 def _departures(node: Node) -> tuple[Departure, ...]:

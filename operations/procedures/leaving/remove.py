@@ -77,7 +77,7 @@ def stop(node: Node, plan: Plan) -> None:
 
 def _leave_etcd(node: Node, plan: Plan) -> None:
     run.barrier("leave etcd")
-    if plan.stays(node.name) and node.is_etcd:
+    if node.name == plan.etcd_host:
         members.leave_etcd(node)
     run.barrier("stop etcd")
     if node.name in _data() and node.name in [each.name for each in plan.leaving("etcd")]:

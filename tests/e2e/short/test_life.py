@@ -91,6 +91,7 @@ def test_an_import_brings_all_rows_and_the_writes() -> None:
 
 def test_a_host_leaves_the_cluster() -> None:
     PARIS.inventory.write_text(f"{PARIS.inventory.read_text()}etcd = etcd + pgbackrest\n")
+    steps.place_etcd_leader(on_host=True)(bed.TARGET, ["node3"])  # its removal causes an election
     with writing(PARIS, bed.VIRTUAL_IP) as writes:
         PARIS.run("pgha remove node3 -y")
     assert writes.errors == []
