@@ -26,6 +26,11 @@ def printed(page: str, text: str) -> str:
     return dedent(re.sub(r" *```.*\n?", "", paragraph))
 
 
+def keepalives() -> str:
+    """Return the options of libpq with which a client notices a lost HAProxy host."""
+    return printed("connecting", "keepalives_idle").strip()
+
+
 def adapted(commands: str) -> str:
     for example, actual in EXAMPLES.items():
         commands = commands.replace(example, actual)

@@ -15,6 +15,7 @@ import yaml
 
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import keepalives
 from tests.testbed.hosts import known_hosts, ssh_key, subnet
 from tests.testbed.system import EL_MIRROR, system_of
 
@@ -129,6 +130,7 @@ def writing(folder: Folder, address: str) -> Iterator[Writes]:
     """Write through PgBouncer until the block ends, then require every acknowledged row."""
     password = yaml.safe_load((folder.path / "secrets.yml").read_text())["roles"]["app"]
     login = f"host={address} port={bed.POOLED} user=app dbname=app password={password}"
+    login += f" {keepalives()}"
     writes, is_done = Writes(), threading.Event()
 
     def query(text: str) -> list[int]:
