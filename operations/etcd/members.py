@@ -88,12 +88,14 @@ def start(node: Node) -> Commands:
     if _is_running(current) and paths.is_member(current):
         host.noop("already running")
         return
-    start_mode, answered = _start_mode(node, paths, current)
+    start_mode, disks = _start_mode(node, paths, current)
     if start_mode == "join":
         host.noop("joins the running cluster in the next step")
         return
     if start_mode == "first start":
-        yield from files.write([_first_start_file(node, paths, current, answered)])
+        start_file = _first_start_file(node, paths, current, [*disks])
+        _require_members_for_patroni(node.cluster, disks)
+        yield from files.write([start_file])
     changed = files.differing(desired, current)
     if start_mode == "keep" and changed:
         yield from _update_peer_url(node)
@@ -223,8 +225,23 @@ def _first_start_file(node: Node, paths: _Paths, current: ComponentState, names:
     return _start_file(node, paths, "new", pairs)
 
 
-def _start_mode(node: Node, paths: _Paths, current: ComponentState) -> tuple[EtcdStart, list[str]]:
-    """Return how this member starts, and the members whose disks were read for that decision."""
+def _require_members_for_patroni(cluster: Cluster, disks: dict[str, EtcdLocal]) -> None:
+    """Refuse a first start after which this run would wait for Patroni in vain."""
+    active = run.active_hosts()
+    missing = [name for name, disk in disks.items() if not disk.has_data and name not in active]
+    has_database_host = any(member.name in active for member in cluster.postgres_members)
+    if missing and has_database_host and run.includes_phase("patroni"):
+        raise ClusterError(
+            "Patroni cannot use a new etcd cluster until all members have started once:"
+            f" this run lacks {', '.join(missing)}",
+            "Run this again without --limit and --exclude.",
+        )
+
+
+def _start_mode(
+    node: Node, paths: _Paths, current: ComponentState
+) -> tuple[EtcdStart, dict[str, EtcdLocal]]:
+    """Return how this member starts, and the disks that were read for that decision."""
     local = {node.name: paths.local(current)}
     members = None
     if not local[node.name].has_data:
@@ -236,7 +253,7 @@ def _start_mode(node: Node, paths: _Paths, current: ComponentState) -> tuple[Etc
         # In a preview, a new host has neither etcdctl nor a certificate yet.
         for name in () if state.is_executing else [name for name in local if local[name].formed]:
             members = members or read(EtcdMembers, on=name, endpoints=node.cluster.etcd_endpoints)
-    return etcd_start(node.name, local, members), list(local)
+    return etcd_start(node.name, local, members), local
 
 
 def _read_local(member: Host, paths: _Paths) -> EtcdLocal:

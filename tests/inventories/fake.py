@@ -329,6 +329,11 @@ def _outputs(name):
         "cloud-init.disabled": "",
         "db:Status-Status": "bash",
         "if [ -e /etc/pgha/ca.crt ]": "end",
+        # What another host reads, for example in a run that leaves this one out.
+        _re.compile("(?s)/member .*read_units *\n"): [
+            f"path 41c0 etcd etcd 0 {_cluster.etcd.data_dir}/member",
+            "end",
+        ],
         _re.compile("read_units *\n"): "end",
         **{
             f"read_units {' '.join(units)}\n": "\n".join(

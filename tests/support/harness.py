@@ -144,6 +144,7 @@ class FakeHost:
         self, name: str, facts: Mapping[str, Any], cluster: Cluster, outcome: Outcome
     ) -> None:
         self.name, self.cluster, self.outcome = name, cluster, outcome
+        self.groups = next((each.groups for each in cluster.hosts if each.name == name), ())
         usual: dict[str, Any] = {
             "InstalledPackages": {},
             "AvailablePackages": {},
