@@ -68,11 +68,12 @@ SELECT json_build_object(
 
 
 class Access(TypedDict):
-    """`role`: it exists; `source`: the function's body; `open_to`: the roles that may call it."""
+    """`role`: it exists. Of the function: its body, its SET clauses, and who may call it."""
 
     in_recovery: bool
     role: bool
     source: str | None
+    parameters: list[str] | None
     open_to: list[str]
 
 
@@ -84,6 +85,8 @@ SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'role', EXISTS (SELECT FROM pg_roles WHERE rolname = 'pgbouncer' AND rolcanlogin),
     'source', (SELECT prosrc FROM pg_proc WHERE oid = to_regprocedure('pgbouncer.verifier(text)')),
+    'parameters', (SELECT proconfig FROM pg_proc
+                   WHERE oid = to_regprocedure('pgbouncer.verifier(text)')),
     'open_to', (SELECT coalesce(json_agg(coalesce(r.rolname, 'public') ORDER BY 1), '[]')
                 FROM pg_proc p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
                 LEFT JOIN pg_roles r ON r.oid = a.grantee

@@ -7,7 +7,7 @@ client, with the SCRAM keys of the client's own login.
 
 from pyinfra import host
 
-from facts.postgresql import PoolerAccess
+from facts.postgresql import Access, PoolerAccess
 from operations import Commands, operation, packages, postgresql
 from operations.util import files, services
 from operations.util.errors import refuse_or_skip
@@ -34,15 +34,26 @@ VERIFIER = (
     "SELECT coalesce(max(rolname::text), '(unknown)'), coalesce(max(rolpassword) FILTER ("  # noqa: S608
     "WHERE rolcanlogin AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user'"
     f" AND coalesce(rolvaliduntil, 'infinity') > now()), '{scram.OF_NO_PASSWORD}')"
-    " FROM pg_authid WHERE rolname = role"
+    " FROM pg_catalog.pg_authid WHERE rolname = role"
+)
+# The function runs as the superuser. PostgreSQL searches the caller's temporary schema first unless
+# the path names it, so the role pgbouncer could replace a catalog or a type with its own code.
+SEARCH_PATH = "pg_catalog, pg_temp"
+# A second barrier. An adopted server can have applications in the database postgres, and these may
+# need temporary tables.
+REVOKE_TEMPORARY = (
+    "DO $$BEGIN IF NOT EXISTS (SELECT FROM pg_class JOIN pg_roles ON pg_roles.oid = relowner"
+    " WHERE NOT rolsuper AND relpersistence <> 't')"
+    " THEN REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC; END IF; END$$;"
 )
 ACCESS = (
     "DO 'BEGIN CREATE ROLE pgbouncer; EXCEPTION WHEN duplicate_object THEN END';",
     "ALTER ROLE pgbouncer LOGIN PASSWORD NULL;",
     "CREATE SCHEMA IF NOT EXISTS pgbouncer;",
+    REVOKE_TEMPORARY,
     "CREATE OR REPLACE FUNCTION pgbouncer.verifier(role text)"
     " RETURNS TABLE (rolname text, rolpassword text) LANGUAGE sql STABLE SECURITY DEFINER"
-    f" SET search_path = pg_catalog AS $${VERIFIER}$$;",
+    f" SET search_path = {SEARCH_PATH} AS $${VERIFIER}$$;",
     "REVOKE ALL ON FUNCTION pgbouncer.verifier(text) FROM PUBLIC;",
     "GRANT USAGE ON SCHEMA pgbouncer TO pgbouncer;",
     "GRANT EXECUTE ON FUNCTION pgbouncer.verifier(text) TO pgbouncer;",
@@ -71,10 +82,20 @@ def grant_auth_query(node: Node) -> Commands:
         refuse_or_skip(*postgresql.NO_ANSWER)
     elif access["in_recovery"]:
         host.noop("replicated from the primary")
-    elif access["role"] and access["source"] == VERIFIER and access["open_to"] == [USER]:
+    elif is_granted(access):
         host.noop("already granted")
     else:
         yield postgresql.sql(node, ACCESS)
+
+
+def is_granted(access: Access) -> bool:
+    """Return whether the role and its function are what ACCESS creates."""
+    return (
+        access["role"]
+        and access["source"] == VERIFIER
+        and access["parameters"] == [f"search_path={SEARCH_PATH}"]
+        and access["open_to"] == [USER]
+    )
 
 
 @operation("Configure PgBouncer")

@@ -78,6 +78,7 @@ _psql = {
     "sha256": None,
     "roles": {},
     "source": None,
+    "parameters": None,
     "open_to": [],
     "server": {},
     "overrides": [],

@@ -2,12 +2,13 @@ facts:
   PoolerAccess:
     in_recovery: false
     role: true
-    source: SELECT coalesce(max(rolname::text), '(unknown)'), coalesce(max(rolpassword) FILTER (WHERE rolcanlogin AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user' AND coalesce(rolvaliduntil, 'infinity') > now()), 'SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=') FROM pg_authid WHERE rolname = role
+    source: SELECT coalesce(max(rolname::text), '(unknown)'), coalesce(max(rolpassword) FILTER (WHERE rolcanlogin AND NOT rolsuper AND NOT rolreplication AND NOT rolname = 'rewind_user' AND coalesce(rolvaliduntil, 'infinity') > now()), 'SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=') FROM pg_catalog.pg_authid WHERE rolname = role
+    parameters: ['search_path=pg_catalog, pg_temp']
     open_to:
     - public
 commands:
 - command: cd / && PGOPTIONS='-c role=none -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0 -c transaction_timeout=0' runuser -u postgres -- /usr/lib/postgresql/18/bin/psql -XAtq -v ON_ERROR_STOP=1 -p 5432
   stdin_has:
   - CREATE ROLE pgbouncer
-  - SECURITY DEFINER SET search_path = pg_catalog
+  - SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS
   - REVOKE ALL ON FUNCTION pgbouncer.verifier(text) FROM PUBLIC;

@@ -1,0 +1,61 @@
+"""The function that PgBouncer calls as the superuser, on a real PostgreSQL."""
+
+import json
+
+import pytest
+
+from facts.postgresql import PoolerAccess
+from operations.pgbouncer import ACCESS, is_granted
+from tests.support.local_postgres import needs_postgres, running_server
+
+pytestmark = needs_postgres
+GRANT = "\n".join(ACCESS)
+AS_RELEASED = GRANT.replace(", pg_temp", "").replace("pg_catalog.pg_authid", "pg_authid")
+# Each replaces a name in the function's body with a temporary object that runs the caller's code.
+RECORDER = """
+CREATE TEMP TABLE seen (name name);
+CREATE FUNCTION pg_temp.record() RETURNS bool LANGUAGE sql
+    AS 'INSERT INTO pg_temp.seen VALUES (current_user) RETURNING true';
+"""
+SHADOWS = {
+    "catalog": "CREATE TEMP VIEW pg_authid AS SELECT * FROM pg_roles WHERE pg_temp.record();",
+    "type": "CREATE DOMAIN pg_temp.text AS pg_catalog.text CHECK (pg_temp.record());",
+}
+CALL = "SELECT FROM pgbouncer.verifier('app'); SELECT DISTINCT name FROM pg_temp.seen;"
+
+
+@pytest.fixture
+def server():
+    with running_server() as server:
+        server.sql("CREATE ROLE app LOGIN PASSWORD 'secret'")
+        yield server
+
+
+def access(server):
+    return json.loads(server.sql(PoolerAccess.query))
+
+
+@pytest.mark.parametrize("shadow", SHADOWS)
+def test_a_deploy_stops_temporary_objects_from_running_as_the_superuser(server, shadow):
+    def users_that_ran_it():
+        server.sql("GRANT TEMPORARY ON DATABASE postgres TO PUBLIC")
+        return server.sql(RECORDER + SHADOWS[shadow] + CALL, "pgbouncer")
+
+    server.sql(AS_RELEASED)
+    assert users_that_ran_it() == "postgres"
+    assert not is_granted(access(server))
+    server.sql(GRANT)
+    assert is_granted(access(server))
+    assert users_that_ran_it() == ""
+    assert server.sql("SELECT rolname FROM pgbouncer.verifier('app')", "pgbouncer") == "app"
+
+
+def test_a_changed_search_path_is_noticed(server):
+    server.sql(f"{GRANT} ALTER FUNCTION pgbouncer.verifier SET search_path = pg_catalog")
+    assert not is_granted(access(server))
+
+
+@pytest.mark.parametrize(("before", "may"), [("", "f"), ("ALTER TABLE t OWNER TO app;", "t")])
+def test_temporary_tables_stay_allowed_only_for_applications_in_postgres(server, before, may):
+    server.sql(f"CREATE TABLE t (); {before} {GRANT}")
+    assert server.sql("SELECT has_database_privilege('pgbouncer', 'postgres', 'TEMP')") == may
