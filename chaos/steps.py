@@ -5,8 +5,8 @@ import shlex
 import time
 from collections.abc import Callable, Sequence
 
+from agents.early_failover.votes import REPLACEMENTS
 from chaos.target import PowerAction, Target, wait_until
-from pgha.agents.early_failover.votes import REPLACEMENTS
 from pgha.cluster import ETCDCTL
 
 Step = Callable[[Target, Sequence[str]], None]
@@ -210,7 +210,7 @@ def set_early_failover(is_on: bool) -> Step:
     """Do on all members what a deploy with cluster_early_failover does, but in a second."""
     unit, word = "pgha-early-failover.service", "early" if is_on else "late"
     change = shell(
-        f"sed -i -E \"/^ExecStart/s/ (early|late)'$/ {word}'/\" /etc/systemd/system/{unit}"
+        f'sed -i -E "/^ExecStart/s/ (early|late)\\b/ {word}/" /etc/systemd/system/{unit}'
         f" && systemctl daemon-reload && systemctl restart {unit}"
     )
     return lambda target, _: change(target, target.names("postgres"))

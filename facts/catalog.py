@@ -5,9 +5,9 @@ from typing import Any
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
+from agents.accidents.catalog import CATALOGS, DATABASES, PARENTS, SCHEMAS, TABLES
 from facts import Fact
 from facts.each_database import EachDatabase
-from pgha.agents.accidents.catalog import CATALOGS, DATABASES, PARENTS, SCHEMAS, TABLES
 
 
 class ControlFile(Fact[str | None]):

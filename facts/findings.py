@@ -9,9 +9,9 @@ from typing import Literal
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
+from agents.findings.model import PROGRAM, Finding, Report
+from agents.findings.postgres import unreadable
 from facts import Fact
-from pgha.agents.findings.model import PROGRAM, Finding, Report
-from pgha.agents.findings.postgres import unreadable
 
 Scope = Literal["server", "all"]
 SECONDS = {"server": 10, "all": 300}

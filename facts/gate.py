@@ -5,8 +5,8 @@ from typing import NamedTuple
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
+from agents.early_failover.status import BLOCKED, UNIT
 from facts import Fact
-from pgha.agents.early_failover.status import BLOCKED, UNIT
 
 CONFIRMING = (
     "SELECT host(client_addr), application_name FROM pg_stat_replication"

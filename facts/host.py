@@ -9,10 +9,10 @@ from typing import Any, TypedDict
 from pyinfra.api import StringCommand
 from typing_extensions import override
 
+from agents.early_failover.hangs import Cause
+from agents.early_failover.status import HANGS, METRICS
 from facts import Fact
 from facts.as_owner import AS_OWNER
-from pgha.agents.early_failover.hangs import Cause
-from pgha.agents.early_failover.status import HANGS, METRICS
 from pgha.systems.sizing import Hardware
 
 # A service that has stopped leaves its last metrics.

@@ -5,9 +5,9 @@ from typing import Any, NamedTuple
 
 from typing_extensions import override
 
+from agents.site_guard.lag import Lag
+from agents.site_guard.protocol import Member, Site
 from facts import Fact
-from pgha.agents.site_guard.lag import Lag
-from pgha.agents.site_guard.protocol import Member, Site
 
 PROGRAM = "/usr/local/bin/pgha-site"
 

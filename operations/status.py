@@ -6,6 +6,7 @@ from urllib.parse import quote
 
 from pyinfra import host, inventory, state
 
+from agents.findings.model import Report
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
 from operations import operation, record, run
@@ -18,7 +19,6 @@ from operations.util import connection
 from operations.util.reading import read
 from operations.util.run_state import per_run
 from operations.util.screen import operation_name
-from pgha.agents.findings.model import Report
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host

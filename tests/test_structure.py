@@ -2,6 +2,7 @@
 
 import ast
 import subprocess
+import sys
 import tomllib
 from collections.abc import Iterator
 from graphlib import TopologicalSorter
@@ -12,7 +13,7 @@ import pytest
 from tests.support.clusters import ROOT
 
 # Each floor may import from itself and from the floors below it.
-FLOORS = ("pgha", "facts", "chaos", "operations", "scripts")
+FLOORS = ("agents", "pgha", "facts", "chaos", "operations", "scripts")
 # These know the components, which must not know them: their packages would import each other.
 ABOVE_COMPONENTS = (
     "operations.checks", "operations.preflight", "operations.procedures", "operations.sessions",
@@ -51,10 +52,20 @@ def test_imports_go_down_only(path: Path) -> None:
     own = floor(module)
     for name in imports(path):
         assert (floor(name) or 0) <= (len(FLOORS) if own is None else own), name
-        if own == 0:
+        if own == FLOORS.index("pgha"):
             assert not name.startswith("pyinfra"), "pgha/ is plain Python"
         if own == FLOORS.index("operations") and not module.startswith(ABOVE_COMPONENTS):
             assert not name.startswith(ABOVE_COMPONENTS), name
+
+
+@pytest.mark.parametrize("path", [path for path in FILES if path.parts[0] == "agents"], ids=str)
+def test_an_agent_imports_only_what_its_host_has(path: Path) -> None:
+    known = {*sys.stdlib_module_names, "yaml"} - {"tomllib"}  # Python 3.10 lacks it
+    for node in ast.walk(ast.parse((ROOT / path).read_text(), feature_version=(3, 10))):
+        if isinstance(node, ast.Import):
+            assert {alias.name.partition(".")[0] for alias in node.names} <= known
+        elif isinstance(node, ast.ImportFrom) and node.level != 1:
+            assert (node.module or "").partition(".")[0] in ({"common"} if node.level else known)
 
 
 def test_no_module_of_tests_imports_another() -> None:

@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import cast
 
+from agents.findings.model import Report
 from operations import findings
 from operations.checks.result import Check, CheckResult, Status
 from operations.findings import words
-from pgha.agents.findings.model import Report
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
 

@@ -2,11 +2,11 @@
 
 from collections.abc import Mapping
 
+from agents.early_failover.status import FAILING, UNIT
 from facts.gate import Gate, GateState
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.patroni.early_failover import BLOCKED_HINT
 from operations.util.reading import read
-from pgha.agents.early_failover.status import FAILING, UNIT
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
 

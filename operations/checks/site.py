@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from typing import Any
 
+from agents.site_guard.lag import Lag
 from facts.sites import Sites
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.patroni.site import missing_slots, read_sites
 from pgha import sites
-from pgha.agents.site_guard.lag import Lag
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
 from pgha.sites import site_report

@@ -7,14 +7,8 @@ from typing import Any
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.findings import ClientAddresses, MemberFindings, Scope
-from operations import Commands, operation, run
-from operations.util import files
-from operations.util.files import Directory, File
-from operations.util.reading import read, read_if_up
-from pgha.agents import findings as agent
-from pgha.agents.findings.model import (
-    LIBRARY,
+from agents import findings as agent
+from agents.findings.model import (
     PROGRAM,
     SETTINGS,
     STATE,
@@ -23,13 +17,18 @@ from pgha.agents.findings.model import (
     Report,
     Settings,
 )
+from facts.findings import ClientAddresses, MemberFindings, Scope
+from operations import Commands, operation, run
+from operations.util import files, programs
+from operations.util.files import Directory, File
+from operations.util.reading import read, read_if_up
 from pgha.cluster import SOCKET_DIR, Cluster, Node
 from pgha.settings.databases import present
-from pgha.systems.platforms import PATRONI_PYTHON
 from pgha.text import some
 
 OF_SERVER = ("connections", "locks", "transactions", "logins", "configuration", "replication")
 OF_DATABASE = ("sequences", "tables")
+RELEASED = "/usr/local/lib/pgha-findings"
 TIMER = f"{VERIFICATION}.timer"
 TIMER_FILE = f"/etc/systemd/system/{TIMER}"
 SERVICE_FILE = f"/etc/systemd/system/{VERIFICATION}.service"
@@ -42,7 +41,7 @@ def install(node: Node) -> Commands:
     service = files.render("findings/pgha-verify-pages.service.j2", program=PROGRAM)
     state = Directory(STATE, "postgres", "postgres")
     desired: list[File | Directory] = [state, *program_files(node), File(SERVICE_FILE, service)]
-    then = "systemctl daemon-reload"
+    then = f"{programs.remove_others(agent, RELEASED)} && systemctl daemon-reload"
     if schedule:
         timer = files.render("findings/pgha-verify-pages.timer.j2", schedule=schedule)
         desired.append(File(TIMER_FILE, timer, check=files.CALENDAR_CHECK))
@@ -59,7 +58,6 @@ def install(node: Node) -> Commands:
 
 
 def program_files(node: Node) -> list[File]:
-    script = files.render("findings/pgha-findings.j2", library=LIBRARY, python=PATRONI_PYTHON)
     postgresql, purpose = node.cluster.postgresql, node.host.purpose
     settings = Settings(
         postgresql.data_dir,
@@ -72,9 +70,8 @@ def program_files(node: Node) -> list[File]:
         database={name: files.render(f"findings/{name}.sql.j2") for name in OF_DATABASE},
     )
     return [
-        *files.of_package(agent, LIBRARY),
         File(SETTINGS, json.dumps(settings._asdict(), indent=2) + "\n"),
-        File(PROGRAM, script, mode="755"),
+        *programs.of(agent, PROGRAM),
     ]
 
 

@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from pgha.agents.findings.model import LEVELS, Finding, Report
+from agents.findings.model import LEVELS, Finding, Report
 from pgha.text import VERBATIM
 
 SHOWN_PER_KIND = 3

@@ -3,6 +3,7 @@
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.findings import model
 from facts.as_owner import AS_OWNER
 from facts.host import FreeSpace
 from operations import Commands, findings, operation
@@ -10,7 +11,6 @@ from operations.pgbackrest.hosts import SPOOL
 from operations.pgbackrest.repositories import UNITS, local_directories
 from operations.util import files, services, textfiles
 from operations.util.files import File
-from pgha.agents.findings import model
 from pgha.cluster import Node
 from pgha.wal import SEGMENT_BYTES
 

@@ -12,6 +12,7 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.site_guard.protocol import KEY, Site
 from facts.patroni import Applied, AppliedConfiguration, PatroniConfig, PatroniStatus
 from facts.postgresql import AlteredParameters
 from facts.services import LastError
@@ -23,7 +24,6 @@ from operations.util.errors import refuse_or_skip
 from operations.util.reading import read, read_if_up
 from operations.util.screen import say
 from operations.util.wait import Seen, look_at, retry, wait_until
-from pgha.agents.site_guard.protocol import KEY, Site
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements

@@ -5,28 +5,23 @@ If commits do not wait for replicas, Patroni does not call it, and it only repor
 
 from pathlib import Path
 
+from agents import early_failover
+from agents.early_failover import fence, status
+from agents.early_failover.settings import PRE_PROMOTE
 from facts.gate import GateState
 from operations import Commands, operation, run
 from operations.patroni import site
-from operations.util import files, services, textfiles
+from operations.util import files, programs, services, textfiles
 from operations.util.files import File
 from operations.util.reading import read_if_up
-from pgha.agents import early_failover
-from pgha.agents.early_failover import fence, status
-from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import Node
-from pgha.systems.platforms import PATRONI_PYTHON
 
 UNIT = status.UNIT
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
-LIBRARY, STATE = "/usr/local/lib/pgha-early-failover", str(Path(fence.FILE).parent)
+PROGRAM = "/usr/local/bin/pgha-early-failover"
+RELEASED, STATE = "/usr/local/lib/pgha-early-failover", str(Path(fence.FILE).parent)
 RUNTIME = str(Path(status.METRICS).parent)
 BLOCKED_HINT = 'Bring that member back, or see "No member is promoted" in docs/failover.md.'
-# Before 4.0.5-4, PGDG's package of Patroni uses the Python of Enterprise Linux, 3.6 or 3.9.
-HAS_PYTHON = (
-    f'"$({PATRONI_PYTHON})" -c \'import sys; sys.version_info >= (3, 10) or sys.exit('
-    '"Patroni runs with a Python older than 3.10: upgrade the package patroni")\''
-)
 
 
 @operation("Install the gate for promotions")
@@ -60,23 +55,22 @@ def obstacle(node: Node) -> str:
 
 
 def _apply(node: Node) -> Commands:
-    desired = _desired_files(node)
-    yield from services.apply(UNIT, desired, [file.path for file in desired])
+    desired, then = _desired_files(node), programs.remove_others(early_failover, RELEASED)
+    yield from services.apply(UNIT, desired, [file.path for file in desired], then=then)
 
 
 def _desired_files(node: Node) -> list[File]:
-    paths = {"library": LIBRARY, "python": PATRONI_PYTHON}
     unit = files.render(
         "patroni/pgha-early-failover.service.j2",
+        program=PROGRAM,
         patroni_config=node.platform.patroni_config,
         is_early=node.cluster.general.early_failover,
         replaces_hanging=node.cluster.general.replace_hanging,
-        **paths,
     )
     site_guard = site.pre_promote(node.cluster)
-    script = files.render("patroni/pgha-pre-promote.j2", site_guard=site_guard, **paths)
+    script = files.render("patroni/pgha-pre-promote.j2", program=PROGRAM, site_guard=site_guard)
     return [
-        File(PRE_PROMOTE, script, mode="755", check=HAS_PYTHON),
-        *files.of_package(early_failover, LIBRARY),
+        *programs.of(early_failover, PROGRAM, has_yaml=True),
+        File(PRE_PROMOTE, script, mode="755"),
         File(UNIT_FILE, unit),
     ]

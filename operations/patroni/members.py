@@ -2,11 +2,13 @@
 
 from collections import defaultdict
 from collections.abc import Callable
-from pathlib import Path, PurePosixPath
+from pathlib import PurePosixPath
 
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.early_failover import fence
+from agents.early_failover.settings import PRE_PROMOTE
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
@@ -18,22 +20,18 @@ from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.wait import look_at, wait_until
 from pgha import wal
-from pgha.agents import rewind
-from pgha.agents.early_failover import fence
-from pgha.agents.early_failover.settings import PRE_PROMOTE
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
 from pgha.postgres import member_config
 from pgha.postgres.access import pg_hba, pg_ident
 from pgha.postgres.patroni_config import WATCHDOG_MARGIN, bootstrap_configuration
 from pgha.safety import PatroniMember
 from pgha.secrets import Secrets
-from pgha.systems.platforms import PATRONI_PYTHON
 from pgha.systems.versions import Feature
 from pgha.tls import CA_FILE, ServiceIdentity
 
 UNIT, WAIT_NEW_LEADER = "patroni.service", "/usr/local/sbin/pgha-wait-new-leader"
 PG_REWIND = "/usr/local/bin/pgha-pg-rewind"
-REWIND_RELAY = "/usr/local/lib/pgha-rewind.py"
+RELEASED_RELAY = "/usr/local/lib/pgha-rewind.py"  # version 0.3 has run pg_rewind through it
 # In all other states, a member copies the database, recovers from a crash, rewinds, starts or
 # stops. This may take hours, and there are no sessions that read or write.
 IDLE = frozenset({"running", "streaming"})
@@ -82,7 +80,7 @@ def configure(node: Node, secrets: Secrets) -> Commands:
         if not files.is_running(current, UNIT):
             yield StringCommand(f"systemctl unmask {UNIT} && systemctl enable {UNIT}")
         if changed or _needs_reload(current, node):
-            reload = f"systemctl daemon-reload && systemctl reload {UNIT}"
+            reload = f"rm -f {RELEASED_RELAY} && systemctl daemon-reload && systemctl reload {UNIT}"
             yield from files.write_and_run(changed, reload)
         else:
             host.noop("already running with this configuration")
@@ -166,20 +164,11 @@ def desired_files(node: Node, secrets: Secrets, has_service: bool) -> list[File 
     cluster = node.cluster
     key = f"{cluster.key_prefix}leader"
     wait_new_leader = files.render("patroni/pgha-wait-new-leader.j2", etcdctl=ETCDCTL, key=key)
+    pg_rewind = files.render("patroni/pgha-pg-rewind.j2", bin=node.platform.postgresql_bin)
     return [
         Directory(cluster.postgresql.data_dir, "postgres", "postgres", "700"),
         *wal_directory.desired_files(node),
-        File(REWIND_RELAY, Path(rewind.__file__).read_text()),
-        File(
-            PG_REWIND,
-            files.render(
-                "patroni/pgha-pg-rewind.j2",
-                bin=node.platform.postgresql_bin,
-                python=PATRONI_PYTHON,
-                relay=REWIND_RELAY,
-            ),
-            mode="755",
-        ),
+        File(PG_REWIND, pg_rewind, mode="755"),
         *([File(WAIT_NEW_LEADER, wait_new_leader, mode="755")] if node.is_etcd else []),
         File(
             f"/etc/systemd/system/{UNIT}.d/pgha.conf",

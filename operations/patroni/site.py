@@ -3,24 +3,23 @@
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from agents import site_guard
+from agents.site_guard.protocol import Site
 from facts.as_owner import AS_OWNER
 from facts.databases import LogicalSlots
 from facts.sites import PROGRAM, BothSites, Sites
 from operations import Commands, operation, packages, run
-from operations.util import files, services, textfiles
+from operations.util import files, programs, services, textfiles
 from operations.util.files import File
 from operations.util.reading import read_if_up
-from pgha.agents import site_guard
-from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Cluster, Node
 from pgha.databases import slots
 from pgha.errors import ClusterError
-from pgha.systems.platforms import PATRONI_PYTHON
 from pgha.systems.versions import Feature
 
 UNIT = "pgha-site.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
-LIBRARY, STATE = "/usr/local/lib/pgha-site", "/var/lib/pgha-site"
+RELEASED, STATE = "/usr/local/lib/pgha-site", "/var/lib/pgha-site"
 
 
 def read_sites(cluster: Cluster) -> Sites | None:
@@ -73,12 +72,13 @@ def start(node: Node) -> Commands:
     if node.cluster.other:
         unit = File(UNIT_FILE, files.render("patroni/pgha-site.service.j2", program=PROGRAM))
         desired = [*_program(node), unit]
-        yield from services.apply(UNIT, desired, [file.path for file in desired], is_simple=True)
+        paths, then = [file.path for file in desired], programs.remove_others(site_guard, RELEASED)
+        yield from services.apply(UNIT, desired, paths, is_simple=True, then=then)
     elif UNIT_FILE in files.read([], also=[UNIT_FILE])["paths"]:
         link = QuoteString(textfiles.path(node, "site"))
         yield StringCommand(
             f"{AS_OWNER}systemctl disable --now {UNIT} && as_owner rm -f", link,
-            f"&& rm -rf {PROGRAM} {LIBRARY} {STATE} {UNIT_FILE}",
+            f"&& rm -rf {PROGRAM} {programs.LIBRARY}/site_guard-* {RELEASED} {STATE} {UNIT_FILE}",
         )  # fmt: skip
     else:
         host.noop("there is no other site")
@@ -91,10 +91,4 @@ def export_metrics(node: Node) -> Commands:
 
 
 def _program(node: Node) -> list[File]:
-    script = files.render(
-        "patroni/pgha-site.j2",
-        library=LIBRARY,
-        python=PATRONI_PYTHON,
-        patroni_config=node.platform.patroni_config,
-    )
-    return [*files.of_package(site_guard, LIBRARY), File(PROGRAM, script, mode="755")]
+    return programs.of(site_guard, PROGRAM, node.platform.patroni_config, has_yaml=True)

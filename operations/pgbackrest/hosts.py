@@ -8,6 +8,7 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.early_failover.status import VOTED
 from facts.files import ComponentState
 from facts.pgbackrest import PgbackrestInfo, Repository
 from operations import Commands, operation, run
@@ -20,7 +21,6 @@ from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import retry
 from pgha import sites
-from pgha.agents.early_failover.status import VOTED
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from agents.site_guard.protocol import Site
 from facts.network import ConnectionErrors
 from facts.patroni import PatroniConfig
 from facts.sites import BothSites
@@ -9,7 +10,6 @@ from operations import run
 from operations.patroni.site import refuse_old_patroni
 from operations.util.reading import read
 from pgha import sites
-from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets, select_passwords

@@ -14,6 +14,9 @@ from typing import Any
 
 import click
 
+from agents import accidents as agent
+from agents.accidents.__main__ import Request
+from agents.accidents.findings import MIN_ROWS, MIN_SHARE, Accident
 from facts.catalog import CatalogRows, ControlFile, KeyedTables
 from facts.each_database import EachDatabase
 from facts.patroni import PatroniStatus
@@ -25,13 +28,10 @@ from operations.procedures.restore.source import (
     archive_now,
     read_repository,
 )
-from operations.util import files
+from operations.util import programs
 from operations.util.reading import read
 from operations.util.screen import step, tell
 from pgha import wal
-from pgha.agents import accidents as agent
-from pgha.agents.accidents.__main__ import Request
-from pgha.agents.accidents.findings import MIN_ROWS, MIN_SHARE, Accident
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, pitr
@@ -47,7 +47,7 @@ for python in python3 python3.12 ''; do
 done
 folder=$(mktemp -d "$PWD/accidents.XXXXXX") && trap 'rm -rf "$folder"' EXIT && cd "$folder" &&
 read -r code && printf %s "$code" | base64 -d >agent.zip &&
-PYTHONPATH=agent.zip $python -m accidents
+PYTHONPATH=agent.zip $python -m agents.accidents
 """
 OTHER_LINES = 14  # on a screen, beside those of the accidents
 
@@ -136,7 +136,7 @@ def _search(node: Node, request: Request) -> dict[str, Any]:
     """Run the agent on a host, show its progress, and return its result."""
     code = io.BytesIO()
     with zipfile.ZipFile(code, "w", zipfile.ZIP_DEFLATED) as package:
-        for file in files.of_package(agent, "."):
+        for file in programs.modules(agent, "."):
             package.writestr(file.path.removeprefix("./"), file.content)
     script = f"cd {shlex.quote(node.cluster.pgbackrest.restore_test_path)} || exit; {START}"
     stdin = f"{base64.b64encode(code.getvalue()).decode()}\n{json.dumps(request)}"

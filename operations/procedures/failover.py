@@ -3,6 +3,7 @@
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.early_failover.pre_promote import ACCEPTED, ACCEPTED_SECONDS
 from facts.patroni import PatroniStatus
 from operations import Commands, operation, run
 from operations.patroni.dynamic_config import look_at_members, patronictl, read_members
@@ -12,7 +13,6 @@ from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.run_state import once
 from operations.util.wait import wait_until
-from pgha.agents.early_failover.pre_promote import ACCEPTED, ACCEPTED_SECONDS
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.safety import PatroniMember, leader, plan_failover

@@ -9,6 +9,7 @@ import time
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
+from agents.site_guard.protocol import REQUEST_SECONDS, is_granted
 from facts.sites import PROGRAM, BothSites, Sites
 from operations import Commands, operation, run
 from operations.patroni.site import missing_slots, read_sites
@@ -19,7 +20,6 @@ from operations.util.run_state import once
 from operations.util.screen import say, tell
 from operations.util.wait import Seen, wait_until
 from pgha import sites
-from pgha.agents.site_guard.protocol import REQUEST_SECONDS, is_granted
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.sites import site_report

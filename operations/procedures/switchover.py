@@ -14,6 +14,8 @@ from dataclasses import dataclass
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
+from agents.common.keys import SWITCHOVER
+from agents.site_guard.protocol import Site
 from facts.etcd import EtcdValue
 from facts.files import FilesAndUnits
 from facts.patroni import PatroniConfig
@@ -29,8 +31,6 @@ from operations.util.reading import read, read_if_up
 from operations.util.run_state import once, per_run
 from operations.util.screen import say, warn
 from operations.util.wait import wait_until
-from pgha.agents.early_failover.keys import SWITCHOVER
-from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError, NotReady
 from pgha.safety import PatroniMember, leader, plan_switchover, switchover_candidate, without_copy

@@ -14,8 +14,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from functools import cache
-from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
@@ -84,13 +82,6 @@ def render_brackets(template: str, **values: Any) -> str:
         block_start_string="[%", block_end_string="%]",
     )  # fmt: skip
     return brackets.get_template(template).render(**values)
-
-
-def of_package(package: ModuleType, directory: str) -> list[File]:
-    """Return the modules of a Python package that runs on the hosts, as files below a directory."""
-    source = Path(*package.__path__)
-    paths = sorted(source.glob("*.py"))
-    return [File(f"{directory}/{source.name}/{path.name}", path.read_text()) for path in paths]
 
 
 def read(

@@ -23,6 +23,7 @@ def apply(
     reload_for: Sequence[str] = (),
     reload: str = "",
     is_simple: bool = False,
+    then: str = "",
 ) -> Commands:
     """Write the files that differ, then reload a running service or start a stopped one.
 
@@ -32,6 +33,7 @@ def apply(
     + reload_for: the files that may have changed without a reload
     + reload: the command to reload with, instead of `systemctl reload`
     + is_simple: the unit has Type=simple, so `systemctl restart` does not notice a failed start
+    + then: a command for when the service runs with the new files
     """
     current = files.read(desired, [unit], also=reload_for)
     changed = files.differing(desired, current)
@@ -49,4 +51,5 @@ def apply(
     else:
         action = f"systemctl enable {unit} && systemctl restart {unit}"
         action += f" && {STILL_RUNS.format(unit)}" if is_simple else ""
+    action += f" && {then}" if then else ""
     yield from files.write_and_run(changed, f"systemctl daemon-reload && {action}")

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from agents.site_guard.protocol import KEY, STANDBY
 from pgha import sites
-from pgha.agents.site_guard.protocol import KEY, STANDBY
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, Cluster
 from pgha.settings.parameters import needed_senders
 from pgha.systems import extensions, sizing

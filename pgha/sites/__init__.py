@@ -2,7 +2,7 @@
 
 The *first* site existed before, and has the setting cluster_standby. The *second* one has
 cluster_standby_of. Either can be the one that *writes*, while the other one *follows*. Deploys
-never change that: see pgha/agents/site_guard.
+never change that: see agents/site_guard.
 """
 
 import hashlib
@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import product
 from typing import Any
 
-from pgha.agents.site_guard.protocol import KEY
+from agents.site_guard.protocol import KEY
 from pgha.cluster import ARCHIVE_GET, Cluster
 from pgha.errors import ClusterError
 from pgha.inventory import slot_name

@@ -2,9 +2,9 @@
 
 from datetime import UTC, datetime
 
+from agents.site_guard.lag import Lag
+from agents.site_guard.protocol import Site
 from pgha import sites
-from pgha.agents.site_guard.lag import Lag
-from pgha.agents.site_guard.protocol import Site
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.wal import format_size

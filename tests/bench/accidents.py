@@ -81,7 +81,7 @@ def write_wal(load: Load) -> None:
 def measure(load: Load, gigabytes: int) -> str:
     """Return a row of the table."""
     version = int(load.run("cat data/PG_VERSION"))
-    bed.docker("cp", f"{bed.ROOT}/pgha/agents/accidents", f"{bed.container(HOST)}:/var/tmp")
+    bed.docker("cp", f"{bed.ROOT}/agents/accidents", f"{bed.container(HOST)}:/var/tmp")
     archived = load.run("find repo -name '*.zst' -printf '%.24f\\n' | sort").split()
     names = archived[-gigabytes * SEGMENTS_PER_GB :]
     request = json.dumps({

@@ -13,10 +13,10 @@ from contextlib import contextmanager, suppress
 import psycopg
 import pytest
 
+from agents.early_failover import fence
 from chaos import steps
 from chaos.catalogue import CUT_POWER
 from operations.patroni.early_failover import UNIT
-from pgha.agents.early_failover import fence
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed

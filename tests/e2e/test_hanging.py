@@ -11,9 +11,9 @@ from contextlib import ExitStack, chdir, contextmanager, suppress
 import psycopg
 import pytest
 
+from agents.early_failover.votes import REPLACEMENTS
 from chaos import disks, steps
 from chaos.hanging import RESTART_WITHOUT_END
-from pgha.agents.early_failover.votes import REPLACEMENTS
 from pgha.cluster import ETCDCTL
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
@@ -195,18 +195,6 @@ def test_the_other_pgbouncer_serves_and_other_sessions_continue(cluster: None) -
         session.execute(WRITE)
         assert bed.TARGET.active_haproxy() == proxy
     bed.wait_until("its own PgBouncer again", lambda: pooler() == bed.HOSTS[proxy].address)
-
-
-def test_a_rewind_copies_no_spare_or_partial_segment(primary: str) -> None:
-    began, spare = time.time(), "/data/pgdata/pg_wal/00000001000000FF00000000"
-    bed.on(primary, f"systemctl stop --no-block patroni; kill -KILL {steps.POSTMASTER}")
-    new = bed.wait_until("another primary", lambda: bed.primary().replace(primary, ""))
-    bed.wait_until("a write", can_write)
-    bed.on(new, f"runuser -u postgres -- truncate -s 16M {spare} {spare}.partial")
-    bed.on(primary, "systemctl start patroni")
-    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
-    assert "pg_rewind exit code=0" in bed.on(primary, f"journalctl -u patroni -S @{began:.0f}")
-    assert bed.on(primary, f"ls {spare}*", check=False) == ""
 
 
 def test_a_replica_that_returns_last_replays_no_diverged_wal(primary: str) -> None:

@@ -8,13 +8,13 @@ from unittest.mock import patch
 
 import pytest
 
+from agents.site_guard.lag import Lag
 from facts.sites import Sites
 from operations import checks, haproxy
 from operations.checks import site as check
 from operations.checks.result import Findings
 from operations.pgbackrest import hosts
 from pgha import sites
-from pgha.agents.site_guard.lag import Lag
 from pgha.cluster import ARCHIVE_PUSH
 from pgha.errors import ClusterError
 from pgha.postgres import access, patroni_config, pools

@@ -58,6 +58,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
+from agents.site_guard.lag import Lag
+from agents.site_guard.protocol import Member, Site
 from facts.bucket import Claim
 from facts.files import ComponentState, PathState, UnitState
 from facts.footprint import Account, Origins
@@ -71,8 +73,6 @@ from operations.patroni.members import REPLAYING
 from operations.procedures.restore.plan import RestorePlan
 from operations.procedures.restore.tables import Recovery, TableRestore
 from operations.util.files import Directory, File
-from pgha.agents.site_guard.lag import Lag
-from pgha.agents.site_guard.protocol import Member, Site
 from pgha.cluster import Cluster
 from pgha.databases.server_state import DatabaseState, RoleState, ServerState
 from pgha.deploy.footprint import Footprint

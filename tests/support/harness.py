@@ -116,6 +116,7 @@ def line_of(command: StringCommand) -> str:
     assert isinstance(line, str), "`ps` would show the secret in this command line"
     line = line.replace(IMPORT_KEY, "")
     line = re.sub(" +", " ", line.replace(AS_OWNER, "").replace("as_owner ", "")).strip()
+    line = re.sub(r"(?<=/lib/pgha/)(\w+)-[0-9a-f]{12}", r"\1-DIGEST", line)
     if match := WRITE.match(line):
         check = match["check"] and f" if {match['check'].replace(match['staged'], '{}')}"
         return f"write {_target(match)}{check or ''}{line[match.end() :]}"

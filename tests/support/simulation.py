@@ -19,6 +19,8 @@ from pyinfra.api import Host
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.connectors.fake import FakeConnector
 
+from agents.site_guard import protocol
+from agents.site_guard.lag import Lag
 from facts.bucket import Claim
 from facts.environment import HostEnvironment
 from facts.files import ComponentState, UnitState
@@ -30,8 +32,6 @@ from operations import checks, run, sessions
 from operations.procedures import accidents, drill, put_back
 from operations.procedures.importing import actions
 from operations.util import other_site
-from pgha.agents.site_guard import protocol
-from pgha.agents.site_guard.lag import Lag
 from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.deploy.membership import ListedHost

@@ -1,13 +1,11 @@
 """The script that runs pg_rewind for Patroni."""
 
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
 from operations.util import files
-from pgha.agents import rewind as relay
 
 SOURCE = "dbname=postgres user=rewind_user host=10.0.0.12"
 
@@ -18,12 +16,7 @@ def test_the_primary_writes_after_a_successful_rewind(status: int, tmp_path: Pat
         program = tmp_path / name
         program.write_text(f'#!/bin/sh\necho "{name} $*" >>{tmp_path}/calls\nexit {status}\n')
         program.chmod(0o700)
-    script = files.render(
-        "patroni/pgha-pg-rewind.j2",
-        bin=tmp_path,
-        python=f"echo {sys.executable}",
-        relay=relay.__file__,
-    )
+    script = files.render("patroni/pgha-pg-rewind.j2", bin=tmp_path)
     arguments = ["--restore-target-wal", "-D", "/data/pgdata", "--source-server", SOURCE]
     done = subprocess.run(["sh", "-c", script, "sh", *arguments])
     assert done.returncode == status

@@ -4,18 +4,19 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from fnmatch import fnmatch
 
+from agents.findings import model
 from facts.footprint import MatchingPaths
 from operations import findings, haproxy, keepalived, pgbouncer, system
 from operations.etcd import members as etcd
 from operations.monitoring import server as prometheus
 from operations.packages import apt
 from operations.patroni import early_failover, failover_slots, site
-from operations.patroni.members import REWIND_RELAY
+from operations.patroni.members import RELEASED_RELAY
 from operations.pgbackrest import claim, clones, hosts, repositories, turns
 from operations.pgbackrest.repositories import UNITS
+from operations.util import programs
 from operations.util.errors import readable
 from operations.util.reading import read
-from pgha.agents.findings import model
 from pgha.cluster import ETCDCTL, Node
 from pgha.procedures import adopt
 from pgha.procedures.upgrade import major
@@ -28,6 +29,8 @@ PARTS = ("monitoring", "haproxy", "pgbackrest", "postgres", "etcd", HOST)
 STAMP = "/var/lib/systemd/timers/stamp-"  # of a timer's last run
 # What the test of a major upgrade leaves beside the restored copy.
 UPGRADE_TEST = ("upgrade-test*", "pg_upgrade.out", "delete_old_cluster.sh", "update_extensions.sql")
+# Where version 0.3 has its programs.
+RELEASED = (early_failover.RELEASED, site.RELEASED, findings.RELEASED, RELEASED_RELAY)
 
 
 @dataclass(frozen=True)
@@ -77,9 +80,9 @@ def of(node: Node) -> dict[str, Traces]:
              model.PROGRAM),
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
-             major.WORK, "/run/pgha-upgrade", early_failover.LIBRARY, early_failover.STATE,
-             early_failover.RUNTIME, site.LIBRARY, site.STATE, "/run/pgha-site", REWIND_RELAY,
-             model.LIBRARY, model.STATE, f"{STAMP}{findings.TIMER}"),
+             major.WORK, "/run/pgha-upgrade", programs.LIBRARY, early_failover.STATE,
+             early_failover.RUNTIME, site.STATE, "/run/pgha-site", model.SETTINGS, model.STATE,
+             *RELEASED, f"{STAMP}{findings.TIMER}"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)

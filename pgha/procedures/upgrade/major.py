@@ -11,7 +11,7 @@ from pgha.tasks import command
 
 WORK = "/var/lib/pgha-upgrade"
 UNIT = "pgha-upgrade.service"
-# The states of pgha/agents/upgrade/ from which only the way back leads to the old version.
+# The states of agents/upgrade/ from which only the way back leads to the old version.
 COMMITTED = ("committed", "unpacked", "started", "kept", "finished")
 
 

@@ -4,7 +4,7 @@ from enum import Enum
 from itertools import pairwise
 from math import inf
 
-from pgha.agents.early_failover import hangs
+from agents.early_failover import hangs
 from pgha.procedures.why.events import Kind
 from pgha.procedures.why.incident import BOOTS, NOTICE_SECONDS, Incident
 

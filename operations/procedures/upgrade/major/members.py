@@ -1,6 +1,6 @@
 """Start the members' own scripts of a major upgrade, wait for them, and remove them.
 
-While clients wait, the members need nothing from this run: pgha/agents/upgrade/ has their steps.
+While clients wait, the members need nothing from this run: agents/upgrade/ has their steps.
 """
 
 import re

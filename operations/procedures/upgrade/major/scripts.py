@@ -1,18 +1,18 @@
-"""The files with which the members upgrade themselves (pgha/agents/upgrade/)."""
+"""The files with which the members upgrade themselves (agents/upgrade/)."""
 
 import json
 import shlex
 from dataclasses import asdict
 
+from agents import upgrade
+from agents.upgrade.member import Settings
 from facts.as_owner import AS_OWNER
 from operations.patroni import wal_directory
-from operations.patroni.early_failover import HAS_PYTHON
 from operations.patroni.members import PG_REWIND
 from operations.procedures.restore.members import KEYS
 from operations.util import files
 from operations.util.files import Directory, File
-from pgha.agents import early_failover, upgrade
-from pgha.agents.upgrade.member import Settings
+from operations.util.programs import HAS_PYTHON, modules
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
 from pgha.secrets import Secrets
@@ -60,15 +60,13 @@ def of_member(old: Node, secrets: Secrets, plan: MajorPlan) -> list[File | Direc
     settings = json.dumps(asdict(_settings(old, secrets, plan)), indent=2)
     script = files.render("upgrade/pgha-upgrade.j2", work=WORK, python=PATRONI_PYTHON)
     values = {"plan": plan, "data": old.cluster.postgresql.data_dir, "script": SCRIPT}
-    client = files.of_package(early_failover, f"{WORK}/agents")
     return [
         Directory(WORK, mode="700"),
         File(f"{WORK}/plan", plan.text),
         File(f"{WORK}/settings", f"{settings}\n", mode="600"),
         File(PASSFILE, f"*:*:*:rewind_user:{password}\n", "postgres", "postgres", "600"),
         pg_upgrade(old, plan.new),
-        *(file for file in client if file.path.endswith(("/etcd.py", "/keys.py"))),
-        *files.of_package(upgrade, f"{WORK}/agents"),
+        *modules(upgrade, WORK),
         File(SCRIPT, script, mode="755", check=HAS_PYTHON),
         File(UNIT_FILE, files.render("upgrade/pgha-upgrade.service.j2", **values)),
     ]

@@ -11,7 +11,7 @@ facts:
     units: {patroni.service: running}
 commands:
 - command: >-
-    write /etc/patroni/config.yml postgres:postgres 600 if { errors=$(sed '/^etcd3:/,/^$/{s/^ hosts:$/ srv: unchecked/;/^ - /d}' {} | runuser -u postgres -- sh -c 'file=$(mktemp) && cat >"$file" && patroni --ignore-listen-port --validate-config "$file"; status=$?; rm -f "$file"; exit $status' 2>&1) || ! echo "$errors" | grep -vxF 'bootstrap.dcs.synchronous_mode quorum is not a boolean' >&2; } && systemctl daemon-reload && systemctl reload patroni.service
+    write /etc/patroni/config.yml postgres:postgres 600 if { errors=$(sed '/^etcd3:/,/^$/{s/^ hosts:$/ srv: unchecked/;/^ - /d}' {} | runuser -u postgres -- sh -c 'file=$(mktemp) && cat >"$file" && patroni --ignore-listen-port --validate-config "$file"; status=$?; rm -f "$file"; exit $status' 2>&1) || ! echo "$errors" | grep -vxF 'bootstrap.dcs.synchronous_mode quorum is not a boolean' >&2; } && rm -f /usr/local/lib/pgha-rewind.py && systemctl daemon-reload && systemctl reload patroni.service
   stdin_has:
   - 'patroni.api: ERROR'
   - '"synchronous_mode": "quorum"'

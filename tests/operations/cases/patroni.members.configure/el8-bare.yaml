@@ -7,7 +7,6 @@ commands:
 - mkdir -p /var/lib/pgsql/.config/patroni && ln -sf /etc/patroni/patroni.yml /var/lib/pgsql/.config/patroni/patronictl.yaml
 - mkdir -p /root/.config/patroni && ln -sf /etc/patroni/patroni.yml /root/.config/patroni/patronictl.yaml
 - create /data/pgdata postgres:postgres 700
-- write /usr/local/lib/pgha-rewind.py root:root 644
 - write /usr/local/bin/pgha-pg-rewind root:root 755
 - write /usr/local/sbin/pgha-wait-new-leader root:root 755
 - write /etc/systemd/system/patroni.service.d/pgha.conf root:root 644

@@ -10,4 +10,4 @@ facts:
     units: {patroni.service: running}
 commands:
 - >-
-  write /etc/patroni/patroni.yml postgres:postgres 600 if sed '/^etcd3:/,/^$/{s/^ hosts:$/ srv: unchecked/;/^ - /d}' {} | runuser -u postgres -- sh -c 'file=$(mktemp) && cat >"$file" && patroni --ignore-listen-port --validate-config "$file"; status=$?; rm -f "$file"; exit $status' && systemctl daemon-reload && systemctl reload patroni.service
+  write /etc/patroni/patroni.yml postgres:postgres 600 if sed '/^etcd3:/,/^$/{s/^ hosts:$/ srv: unchecked/;/^ - /d}' {} | runuser -u postgres -- sh -c 'file=$(mktemp) && cat >"$file" && patroni --ignore-listen-port --validate-config "$file"; status=$?; rm -f "$file"; exit $status' && rm -f /usr/local/lib/pgha-rewind.py && systemctl daemon-reload && systemctl reload patroni.service

@@ -8,4 +8,4 @@ facts:
       /root/.config/patroni/patronictl.yaml: {}
     units: {patroni.service: running}
 commands:
-- systemctl daemon-reload && systemctl reload patroni.service
+- rm -f /usr/local/lib/pgha-rewind.py && systemctl daemon-reload && systemctl reload patroni.service

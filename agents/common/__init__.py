@@ -1,0 +1,1 @@
+"""What several agents share. A change here restarts each of them."""

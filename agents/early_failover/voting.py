@@ -1,0 +1,122 @@
+"""This member's steps of votes.py: it watches the primary, votes, and moves the lock."""
+
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from threading import Thread
+
+from ..common.etcd import Etcd
+from ..common.keys import LOCK, Keys
+from . import patroni, probes, pulse, status, votes
+from .hangs import REPORTED_PART, Cause
+from .selftest import SelfTest
+from .settings import Settings
+
+
+class Voting:
+    """Starts the threads that observe this member and the primary.
+
+    + wake: lets the service take its next step at once
+    """
+
+    def __init__(
+        self, settings: Callable[[], Settings], etcd: Etcd, wake: Callable[[], object],
+        is_early: bool, replaces_hanging: bool,
+    ) -> None:  # fmt: skip
+        self._settings, self._etcd = settings, etcd
+        self._is_early, self._replaces_hanging = is_early, replaces_hanging
+        self._keys, self._lock_since, self._beaten = Keys(), time.monotonic(), 0.0
+        self._prober = probes.Prober(*settings().ports, settings().etcd_port, wake)
+        self._own = SelfTest(lambda: (settings(), self._keys), replaces_hanging)
+        self._primary = pulse.Listener(settings)
+        for observer in (self._own, self._primary):
+            Thread(target=observer.run, daemon=True).start()
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Return whether the primary's host has stopped answering, but does not count as lost."""
+        return 0 < self._prober.unanswered < votes.PART_OF_TTL * self._keys.ttl
+
+    @property
+    def hanging(self) -> dict[str, Cause]:
+        """Return the causes by member, of this one and of the primary."""
+        keys = self._keys
+        of_primary = {keys.primary: self._primary.hang} if self._etcd.is_connected else {}
+        hangs = (of_primary | {self._settings().name: self._own.hang}).items()
+        return {n: cause for n, h in hangs if (cause := h.cause_after(REPORTED_PART * keys.ttl))}
+
+    def step(self, keys: Keys) -> str:
+        """Take a step, and return the state of the early failover."""
+        voter, etcd = self._observe(keys), self._etcd
+        step = votes.next_step(keys, voter)
+        if step is votes.Step.VOTE:
+            if votes.is_lost(keys, voter):
+                self._prober.give_up(keys.leader_address)
+            Path(status.VOTED).touch()
+            etcd.commit(votes.vote(keys, voter), keys)
+        elif step is votes.Step.WITHDRAW:
+            etcd.commit(votes.withdrawal(voter.name), keys)
+        elif step is votes.Step.RELEASE and etcd.commit(votes.release(keys, voter), keys):
+            reason = "no replica reaches it" if votes.is_lost(keys, voter) else "it hangs"
+            print(f"released the leader lock of {keys.leader}: {reason}")
+            etcd.revoke(keys[LOCK].lease)  # or its Patroni would take the lease for the lock
+        elif step is votes.Step.CANCEL_SWITCHOVER and etcd.commit(votes.cancellation(), keys):
+            print("canceled the switchover: its candidate has not taken the leader lock")
+        elif keys.primary == voter.name:
+            self._beat(keys)
+        elif not keys.leader and keys.primary in self.hanging and self._primary.address:
+            # Patroni holds no election while the REST API of a member still reports a primary.
+            self._prober.give_up(self._primary.address)
+        return self._state(keys, voter)
+
+    def hand_over(self, keys: Keys, seconds: float) -> bool:
+        """During a switchover, wait for PostgreSQL to stop, and give the lock to the candidate.
+
+        Patroni would release it two seconds later, and its replicas would wait for two more.
+        Returns whether this has waited.
+        """
+        settings = self._settings()
+        if not (name := votes.requested_successor(keys)):
+            return False
+        if keys.leader != settings.name:
+            Path(status.VOTED).touch()
+            return False
+        is_due = settings.postgres.wait_shut_down(seconds)
+        if is_due and self._etcd.commit(votes.handover(keys, name), keys):
+            print(f"passed the leader lock to {name}: PostgreSQL has shut down for a switchover")
+        return True
+
+    def _observe(self, keys: Keys) -> votes.Voter:
+        settings = self._settings()
+        if keys[LOCK] != self._keys[LOCK]:
+            self._lock_since = time.monotonic()
+        self._keys = keys
+        is_watched = self._is_early and keys.leader != settings.name
+        self._prober.watch(keys.leader_address if is_watched else "", keys[LOCK].revision)
+        self._primary.update(keys)
+        voter = votes.Voter(
+            settings.name, settings.voting_replicas, time.monotonic() - self._lock_since,
+            self._prober.unreachable, self._is_early and settings.has_gate,
+            self._primary.hang, self._replaces_hanging and settings.has_gate, now=time.time(),
+        )  # fmt: skip
+        is_voting = votes.is_lost(keys, voter) or votes.is_hanging(keys, voter)
+        is_fit = is_voting and self._own.is_steady
+        return replace(voter, rank=patroni.rank(settings)) if is_fit else voter
+
+    def _beat(self, keys: Keys) -> None:
+        hang, has_failed = self._own.hang, self._primary.hang.cause
+        if hang.cause or has_failed or time.monotonic() - self._beaten >= pulse.SECONDS:
+            self._beaten = time.monotonic()
+            self._etcd.commit(pulse.beat(keys.primary, hang), keys)
+
+    def _state(self, keys: Keys, voter: votes.Voter) -> str:
+        if votes.is_lost(keys, voter):
+            return f"voted: {keys.leader} is unreachable"
+        if votes.is_hanging(keys, voter):
+            return f"voted: {keys.leader} hangs"
+        if voter.name in self._settings().dedicated:
+            return "off: a dedicated replica does not vote"
+        is_hanging = keys.leader in self.hanging
+        obstacle = (votes.hang_obstacle if is_hanging else votes.obstacle)(keys, voter)
+        return f"off: {obstacle}" if obstacle else f"on: watching {keys.leader}"

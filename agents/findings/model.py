@@ -1,0 +1,52 @@
+"""What a deploy gives to this program, and what it reports."""
+
+from typing import Any, NamedTuple
+
+PROGRAM, SETTINGS = "/usr/local/bin/pgha-findings", "/etc/pgha/findings.json"
+STATE = "/var/lib/pgha-pages"
+METRICS = "/run/pgha-findings/metrics"
+VERIFICATION = "pgha-verify-pages"
+LEVELS = ("failed", "warning", "ok")
+
+
+class Settings(NamedTuple):
+    """The contents of SETTINGS.
+
+    + declared: the cluster's roles and databases, for the queries
+    + server, database: scripts for psql, by check; the latter run in each database of a primary
+    """
+
+    data_dir: str
+    socket_dir: str
+    port: int
+    schedule: str
+    mib_per_second: int
+    declared: dict[str, Any]
+    server: dict[str, str]
+    database: dict[str, str]
+
+
+class Finding(NamedTuple):
+    """One problem. A query returns the fields from `kind` to `statement`.
+
+    + kind, subject: labels for the alerts, so they never contain the text of a query
+    + level: "failed" if applications get errors or wait now; "ok" if it is often intended
+    + advice: what to do; `statement` does it, in `database`
+    """
+
+    check: str
+    kind: str
+    level: str
+    subject: str
+    problem: str
+    advice: str = ""
+    statement: str = ""
+    database: str = ""
+
+
+class Report(NamedTuple):
+    """What a member has found; `checks` are those that it could run."""
+
+    checks: list[str]
+    findings: list[Finding]
+    is_primary: bool = False

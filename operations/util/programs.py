@@ -1,0 +1,76 @@
+"""The one way to put a package of agents/ on a host.
+
+    /usr/local/lib/pgha/NAME-DIGEST/agents/    one version, with agents/common
+    /usr/local/bin/pgha-NAME                   the launcher, which names that folder
+
+A new version goes into a new folder. The host's Python imports it there, and then one rename of the
+launcher switches versions. So a deploy that is interrupted leaves a program that works.
+"""
+
+import hashlib
+from functools import cache
+from pathlib import Path
+from types import ModuleType
+
+from agents import common
+from operations.util import files
+from operations.util.files import File
+from pgha.systems.platforms import PATRONI_PYTHON
+
+LIBRARY = "/usr/local/lib/pgha"
+# Before 4.0.5-4, PGDG's package of Patroni uses the Python of Enterprise Linux, 3.6 or 3.9.
+HAS_PYTHON = (
+    f'"$({PATRONI_PYTHON})" -c \'import sys; sys.version_info >= (3, 10) or sys.exit('
+    '"Patroni runs with a Python older than 3.10: upgrade the package patroni")\''
+)
+
+
+def modules(package: ModuleType, folder: str) -> list[File]:
+    """Return a package and agents/common, as files below a folder."""
+    return [File(f"{folder}/{name}", text) for name, text in _sources(package).items()]
+
+
+def of(package: ModuleType, launcher: str, *arguments: str, has_yaml: bool = False) -> list[File]:
+    """Return the files of a program, and last its launcher.
+
+    + arguments: precede those that the launcher gets
+    + has_yaml: it needs that library. Without it, Python starts faster.
+    """
+    folder, options = _folder(package), "-Es" if has_yaml else "-ES"
+    python = f'"$({PATRONI_PYTHON})" {options}'
+    script = files.render(
+        "system/launcher.j2", folder=folder, python=python, words=[package.__name__, *arguments]
+    )
+    desired = modules(package, folder)
+    names = (name.removesuffix(".py").replace("/", ".") for name in _sources(package))
+    # Without the sync, a power failure could leave the new launcher with empty modules.
+    check = (
+        f"{HAS_PYTHON} && (cd {folder} && umask 022 && {python} -c 'import {', '.join(names)}'"
+        " && sync agents/*/*.py {})"
+    )
+    return [*desired, File(launcher, script, mode="755", check=check)]
+
+
+def remove_others(package: ModuleType, released: str) -> str:
+    """Return a command that removes all other versions. Run it when the launcher is in place.
+
+    + released: the folder that version 0.3 has used
+    """
+    folder = _folder(package)
+    others = f"{folder.rpartition('-')[0]}-*"
+    return f'for each in {others} {released}; do [ "$each" = {folder} ] || rm -rf "$each"; done'
+
+
+def _folder(package: ModuleType) -> str:
+    digest = hashlib.sha256(repr(_sources(package)).encode()).hexdigest()
+    return f"{LIBRARY}/{package.__name__.removeprefix('agents.')}-{digest[:12]}"
+
+
+@cache
+def _sources(package: ModuleType) -> dict[str, str]:
+    root = Path(*common.__path__).parent
+    paths = (path for each in (common, package) for path in Path(*each.__path__).glob("*.py"))
+    return {
+        str(path.relative_to(root.parent)): path.read_text()
+        for path in (root / "__init__.py", *sorted(paths))
+    }

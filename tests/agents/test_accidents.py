@@ -1,0 +1,128 @@
+"""The search for accidents, on the WAL of a real PostgreSQL of this machine.
+
+A short script takes the place of pgBackRest. tests/e2e/test_accidents.py has a whole cluster.
+"""
+
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from facts.catalog import CatalogRows
+from pgha.procedures.restore.names import written
+from tests.support.accidents import FIRST, SECOND, SETUP, TABLE, plant
+from tests.support.clusters import ROOT
+from tests.support.local_postgres import BINARIES, needs_postgres
+
+pytestmark = needs_postgres
+PGBACKREST = """case $1 in
+    archive-get) cp "$0/$2" "$3" 2>/dev/null ;;
+    repo-ls) ls "$0" | sed 's/.*/"&-": {"time": 1}/' | paste -sd, | sed 's/.*/{&}/' ;;
+esac"""
+OPTIONS = "-h '' -F -c wal_keep_size=1GB -c max_prepared_transactions=1 -c wal_init_zero=off"
+
+
+class Server:
+    def __init__(self, home: Path) -> None:
+        self.home, self.wal, self.first = home, home / "data/pg_wal", ""
+
+    def run(self, program: str, *arguments: str, stdin: str = "") -> str:
+        done = subprocess.run(
+            [BINARIES[-1] / program, *arguments], cwd=self.home, user="postgres", input=stdin,
+            env={"PGHOST": str(self.home), "PGDATA": "data"}, capture_output=True, text=True,
+        )  # fmt: skip
+        assert done.returncode == 0, done.stderr
+        return done.stdout.strip()
+
+    def start(self, options: str = "") -> None:
+        self.run("pg_ctl", "start", "-l", "log", "-o", f"{OPTIONS} -k {self.home} {options}")
+
+    def sql(self, script: str) -> str:
+        return self.run("psql", "-XAtqv", "ON_ERROR_STOP=1", stdin=script)
+
+    def switch(self) -> str:
+        return self.sql("SELECT pg_walfile_name(pg_switch_wal())")
+
+    def forget_wal(self) -> None:
+        self.first = self.switch()
+        self.sql("CHECKPOINT")
+
+    def search(self) -> tuple[list[str], dict[str, Any]]:
+        catalog = [*map(json.loads, self.sql(CatalogRows.query).splitlines())]
+        last = self.switch()
+        request = {
+            "pgbackrest": ["sh", "-c", PGBACKREST, str(self.wal)], "archive": "", "pg_control": "",
+            "pg_waldump": f"{BINARIES[-1]}/pg_waldump", "since": 0, "until": 1e12,
+            "version": int((self.home / "data/PG_VERSION").read_text()), "catalog": catalog,
+            "segments": sorted(f.name for f in self.wal.iterdir() if self.first < f.name <= last),
+        }  # fmt: skip
+        output = subprocess.check_output(
+            [sys.executable, "-m", "accidents"], input=json.dumps(request), text=True,
+            cwd=self.home, env={"PYTHONPATH": str(ROOT / "agents")},
+        )  # fmt: skip
+        result = json.loads(output.splitlines()[-1])
+        return [
+            f"{each['xid']} {each['action']} {written(each['name'])} {each['rows']}"
+            for each in result["accidents"]
+        ], result
+
+
+@pytest.fixture
+def server() -> Iterator[Server]:
+    with tempfile.TemporaryDirectory(prefix="pgha-") as home:
+        shutil.chown(home, "postgres")
+        server = Server(Path(home))
+        server.run("initdb", "--no-sync", "--data-checksums", "--encoding=UTF8", "--locale=C")
+        yield server
+        server.run("pg_ctl", "stop", "-m", "immediate")
+
+
+@pytest.mark.parametrize("are_tables_older", [False, True])
+def test_finds_each_accident_and_nothing_else(server: Server, are_tables_older: bool) -> None:
+    server.start("-c wal_level=logical" * are_tables_older)
+    server.sql(SETUP)
+    if are_tables_older:  # and the catalogs are in files that neither the WAL nor the server names
+        server.sql("VACUUM FULL pg_class, pg_namespace, pg_inherits")
+        server.forget_wal()
+    expected = plant(FIRST + SECOND, server.sql)
+    lines, result = server.search()
+    assert lines == expected
+    assert (result["notes"], result["gaps"]) == ([], {})
+
+
+def test_a_prepared_transaction_a_huge_record_and_a_database(server: Server) -> None:
+    server.start()
+    server.sql(TABLE.format("orders") + "CREATE DATABASE doomed")
+    xid, _, before = server.sql("""
+        BEGIN; DROP TABLE orders; PREPARE TRANSACTION 'a'; ROLLBACK PREPARED 'a';
+        BEGIN; DROP TABLE orders; SELECT pg_current_xact_id(); PREPARE TRANSACTION 'b';
+        SELECT pg_logical_emit_message(false, '', repeat('x', 34000000)); COMMIT PREPARED 'b';
+        SELECT pg_current_wal_insert_lsn(); DROP DATABASE doomed
+    """).split()
+    lines, result = server.search()
+    assert (lines[1:], result["gaps"]) == ([f"{xid} DROP TABLE public.orders 100"], {})
+    dropped = result["accidents"][0]
+    assert (dropped["action"], dropped["database"]) == ("DROP DATABASE", "doomed")
+    records = server.run(
+        "pg_waldump", f"-p{server.wal}", f"-s{before}", "-R1664/0/1262", "-rHeap", "-n1"
+    )
+    assert f"lsn: 0/{dropped['stop']:08X}" in records
+
+
+def test_a_damaged_segment_is_named_and_the_others_are_searched(server: Server) -> None:
+    server.start()
+    server.sql(TABLE.format("orders"))
+    damaged = server.switch()
+    server.sql("CHECKPOINT")
+    expected = plant([("DELETE FROM orders", "DELETE public.orders 100")], server.sql)
+    with (server.wal / damaged).open("r+b") as file:
+        file.seek(100_000)
+        file.write(b"damage" * 9)
+    lines, result = server.search()
+    assert (lines, [*result["gaps"]]) == (expected, [damaged])

@@ -1,0 +1,446 @@
+"""Decisions of the service for failovers. failover_model.py shows why they are safe."""
+
+import errno
+import json
+import os
+import re
+import socket
+from dataclasses import replace
+from select import select
+from threading import Event
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from agents.common.keys import (
+    CONFIG,
+    LOCK,
+    PRIMARY,
+    SWITCHOVER,
+    SYNC,
+    VOTES,
+    Key,
+    Keys,
+)
+from agents.early_failover import cancels, gate, probes, pulse, selftest, status, votes
+from agents.early_failover.gate import (
+    PASSED,
+    REFUSAL,
+    REPORTS,
+    Member,
+    Position,
+    Step,
+)
+from agents.early_failover.hangs import Cause, Hang, Stopwatch
+from agents.early_failover.postgres import SESSION, Shutdown
+from agents.early_failover.votes import Rank, Voter
+
+NODE1, NODE2, NODE3 = (f"10.0.0.1{number}" for number in (1, 2, 3))
+QUORUM = {"ttl": 20, "synchronous_mode": "quorum"}
+VOTERS = {"leader": "node1", "sync_standby": "node2,node3", "quorum": 1}
+
+
+def keys(leader="node1", config=QUORUM, sync=VOTERS, running=(1, 2, 3)):
+    """Return node1 as the recorded primary at position 100; any other leader is a candidate."""
+    by_name = {CONFIG: Key(json.dumps(config), 1), SYNC: Key(json.dumps(sync), 5)}
+    by_name |= {LOCK: Key(leader, 4 if leader == "node1" else 7)} if leader else {}
+    by_name[PRIMARY] = Key(json.dumps({"name": "node1", "position": [1, 100]}), 6)
+    for number in running:
+        member = {"conn_url": f"postgres://10.0.0.1{number}:5432/postgres", "state": "running"}
+        by_name[f"members/node{number}"] = Key(json.dumps(member), 1, lease=number)
+    return Keys(by_name)
+
+
+def after(state, *transactions):
+    """Return the keys after some transactions, or after writes of single keys by name."""
+    for each in transactions:
+        revision = max(key.revision for key in state.by_name.values()) + 1
+        changes = each if isinstance(each, dict) else each.changes
+        new = {name: Key(value, revision) if value else Key() for name, value in changes.items()}
+        state = Keys({**state.by_name, **new})
+    return state
+
+
+def reported(state, **positions):
+    return after(state, *(gate.report(state, n, Position(1, lsn)) for n, lsn in positions.items()))
+
+
+# --- votes ------------------------------------------------------------------------------------
+
+LOST = Voter("node2", replicas=2, lock_age=20, unreachable=3)
+SCHEDULED = {SWITCHOVER: '{"leader": "node1", "member": "node2"}'}
+
+
+def voted(*names, **options):
+    return after(keys(**options), *(votes.vote(keys(), replace(LOST, name=name)) for name in names))
+
+
+@pytest.mark.parametrize(
+    ("state", "voter", "step"),
+    [
+        (keys(), replace(LOST, unreachable=2.5), "WAIT"),
+        (keys(config=QUORUM | {"ttl": 45}), replace(LOST, lock_age=45, unreachable=6.5), "WAIT"),
+        (keys(), LOST, "VOTE"),
+        (voted("node3"), LOST, "VOTE"),
+        (voted("node2"), LOST, "WAIT"),
+        (voted("node2", "node3"), LOST, "RELEASE"),
+        (after(voted("node2", "node3"), {LOCK: "node1"}), LOST, "VOTE"),
+        (voted("node2", "node3"), replace(LOST, unreachable=0), "WITHDRAW"),
+        (after(keys(""), SCHEDULED), replace(LOST, lock_age=9), "WAIT"),
+        (after(keys(""), SCHEDULED), replace(LOST, lock_age=10), "CANCEL_SWITCHOVER"),
+        (after(keys(), SCHEDULED), replace(LOST, unreachable=0), "WAIT"),
+        (after(keys(""), {SWITCHOVER: '{"member": "node2"}'}), LOST, "WAIT"),
+        # Version 0.2.0 has voted here, or on the other replica.
+        (after(keys(), {f"{VOTES}node2": "4"}), replace(LOST, unreachable=0), "WITHDRAW"),
+        (after(voted("node2"), {f"{VOTES}node3": "4"}), LOST, "WAIT"),
+    ],
+)
+def test_next_step_of_a_voter(state, voter, step):
+    assert votes.next_step(state, voter).name == step
+
+
+@pytest.mark.parametrize(
+    ("options", "changes", "obstacle"),
+    [
+        ({}, {"is_on": False}, "it is turned off"),
+        ({"config": QUORUM | {"pause": True}}, {}, "Patroni is paused"),
+        ({"config": {"synchronous_mode": False}}, {}, "commits do not wait for a quorum"),
+        ({"config": QUORUM | {"synchronous_mode": True}}, {}, "commits do not wait for a quorum"),
+        ({"sync": VOTERS | {"sync_standby": "node2"}}, {}, "a replica is missing"),
+        ({"sync": VOTERS | {"sync_standby": None}}, {}, "a replica is missing"),
+        ({"sync": VOTERS | {"leader": "node3"}}, {}, "a replica is missing"),
+        ({}, {"name": "node4"}, "a replica is missing"),
+        ({}, {"lock_age": 19}, "the leader lock is younger than its TTL"),
+    ],
+)
+def test_an_obstacle_prevents_a_vote_and_withdraws_one(options, changes, obstacle):
+    voter = replace(LOST, **changes)
+    assert votes.obstacle(keys(**options), voter) == obstacle
+    assert votes.next_step(keys(**options), voter) is votes.Step.WAIT
+    assert votes.next_step(voted(voter.name, **options), voter) is votes.Step.WITHDRAW
+
+
+HANGS = Voter("node2", 2, hang=Hang(Cause.DISK_HANGS, 14), rank=Rank(100, 1), now=5000)
+
+
+def ranked(state, **ranks):
+    ballots = (replace(HANGS, name=name, rank=rank) for name, rank in ranks.items())
+    return after(state, *(votes.vote(state, each) for each in ballots))
+
+
+@pytest.mark.parametrize(
+    ("state", "voter", "step"),
+    [
+        (keys(), HANGS, "VOTE"),
+        (keys(), replace(HANGS, is_on=False), "VOTE"),
+        (keys(sync=VOTERS | {"sync_standby": "node2"}), HANGS, "VOTE"),
+        (keys(), replace(HANGS, hang=Hang(Cause.DISK_HANGS, 13)), "WAIT"),
+        (keys(), replace(HANGS, replaces_hanging=False), "WAIT"),
+        (keys(config=QUORUM | {"pause": True}), HANGS, "WAIT"),
+        (keys("node3", sync=VOTERS | {"leader": "node3"}), HANGS, "WAIT"),
+        (ranked(keys(), node2=(100, 1)), HANGS, "WAIT"),
+        (ranked(keys(), node2=(100, 1), node3=None), HANGS, "RELEASE"),
+        (ranked(keys(), node2=None, node3=None), replace(HANGS, rank=None), "WAIT"),
+        (ranked(keys(), node2=None, node3=None), HANGS, "VOTE"),
+        (ranked(keys(), node2=(100, 1), node3=None), replace(HANGS, hang=Hang()), "WITHDRAW"),
+    ],
+)
+def test_next_step_if_the_primary_hangs(state, voter, step):
+    assert votes.next_step(state, voter).name == step
+
+
+@pytest.mark.parametrize(
+    ("second", "third", "lock", "lease"),
+    [((100, 2), (101, 1), "node3", 3), ((100, 1), (100, 2), "node3", 3),
+     ((100, 1), None, "node2", 2), (None, None, None, 0)],
+)  # fmt: skip
+def test_the_lock_goes_to_the_most_wal_and_then_the_highest_priority(second, third, lock, lease):
+    release = votes.release(ranked(keys(), node2=second, node3=third), LOST)
+    assert (release.changes, release.lease) == ({LOCK: lock, SWITCHOVER: None}, lease)
+
+
+def test_a_third_primary_that_hangs_within_half_an_hour_is_kept():
+    state = keys()
+    for _ in range(2):
+        assert votes.is_hanging(state, HANGS)
+        state = after(state, votes.release(state, HANGS), {LOCK: "node1"})
+    assert not votes.is_hanging(state, replace(HANGS, now=5000 + 1799))
+    assert votes.is_hanging(state, replace(HANGS, now=5000 + 1800))
+    assert votes.is_lost(state, replace(LOST, now=5000))
+
+
+@pytest.mark.parametrize(
+    ("more", "name"),
+    [({}, "node2"), ({"scheduled_at": "2030-01-01"}, ""), ({"leader": "node3"}, ""),
+     ({"member": None}, ""), ({"member": "node4"}, "")],
+)  # fmt: skip
+def test_only_a_due_switchover_to_a_voter_is_handed_over(more, name):
+    request = json.dumps({"leader": "node1", "member": "node2"} | more)
+    assert votes.requested_successor(after(keys(), {SWITCHOVER: request})) == name
+
+
+# --- hangs ------------------------------------------------------------------------------------
+
+
+def test_a_test_that_does_not_return_is_a_hang_until_it_does():
+    seen, released = [], Event()
+
+    def tick():
+        seen.append(stopwatch.hang)
+        if seen[1:]:
+            released.set()
+
+    def hang():
+        released.wait()
+
+    stopwatch = Stopwatch(tick)
+    stopwatch.until_passed(hang, Cause.DISK_HANGS)
+    assert (seen[1], stopwatch.hang) == (Hang(Cause.DISK_HANGS, 0.5), Hang())
+
+
+@pytest.mark.parametrize(
+    ("error", "cause"),
+    [(errno.EIO, Cause.DISK_FAILS), (errno.ENOSPC, Cause.DISK_FULL), (errno.EMFILE, None)],
+)
+def test_only_errors_of_the_disk_fail_the_self_test(tmp_path, monkeypatch, error, cause):
+    def fail(_):
+        raise OSError(error, "")
+
+    assert selftest.write_to(tmp_path) is None
+    monkeypatch.setattr(os, "fdatasync", fail)
+    assert selftest.write_to(tmp_path) is cause
+    assert [*tmp_path.iterdir()] == []
+
+
+@pytest.mark.parametrize(("error", "cause"), [(errno.EIO, Cause.DISK_FAILS), (errno.ENOSPC, None)])
+def test_a_tablespace_may_be_full_but_must_not_fail(tmp_path, monkeypatch, error, cause):
+    def fail(_):
+        raise OSError(error, "")
+
+    monkeypatch.setattr(os, "fdatasync", fail)
+    assert selftest.write_to_tablespaces(tmp_path) is None
+    (tmp_path / "pg_tblspc").mkdir()
+    (tmp_path / "pg_tblspc/16400").symlink_to(tmp_path)
+    assert selftest.write_to_tablespaces(tmp_path) is cause
+
+
+@pytest.mark.parametrize(
+    ("before", "now", "has_lock", "is_stuck"),
+    [
+        (Shutdown(), None, True, False),
+        (Shutdown(written=8), Shutdown(written=8), False, True),
+        (Shutdown(written=8), Shutdown(written=9), True, False),
+        (Shutdown(written=8), Shutdown(written=8, waits_for_disk=True), True, False),
+        (Shutdown(has_checkpoint=True), Shutdown(has_checkpoint=True), True, True),
+        (Shutdown(has_checkpoint=True), Shutdown(has_checkpoint=True), False, False),
+    ],
+)
+def test_only_a_shutdown_without_progress_is_a_hang(before, now, has_lock, is_stuck):
+    assert selftest.shutdown_is_stuck(before, now, has_lock) is is_stuck
+
+
+@pytest.mark.parametrize(
+    ("title", "is_session"),
+    [
+        (b"postgres: shop: app app 10.0.0.21(40312) idle", True),
+        (b"postgres: shop: postgres postgres [local] idle", True),
+        (b"postgres: shop: walsender replicator 10.0.0.12(5012) streaming 0/3000000", False),
+        (b"postgres: shop: checkpointer performing shutdown checkpoint", False),
+    ],
+)
+def test_sessions_are_known_by_their_title(title, is_session):
+    assert bool(re.search(SESSION, title)) is is_session
+
+
+def test_a_pulse_counts_only_if_it_is_recent_and_from_the_primary(monkeypatch):
+    settings: Any = SimpleNamespace(name="node2")
+    listener = pulse.Listener(lambda: settings)
+    listener.update(state := after(keys(), pulse.beat("node3", HANGS.hang)))
+    assert listener.hang == Hang()
+    listener.update(state := after(state, pulse.beat("node1", HANGS.hang)))
+    assert listener.hang == HANGS.hang
+    monkeypatch.setattr(pulse, "SILENT_SECONDS", 0)
+    listener.update(state)
+    assert listener.hang == Hang()
+
+
+# --- the gate ---------------------------------------------------------------------------------
+
+REPLICA = Member("node3", frozenset({NODE1, NODE2}))
+FENCED = replace(REPLICA, fence=frozenset({NODE1}))
+OLD = Member("node1", frozenset({NODE2, NODE3}), is_primary=True)
+ELECTED, PAUSED = keys("node2"), QUORUM | {"pause": True}
+HAS_PASSED = after(ELECTED, gate.passage(ELECTED, "node2"))
+PROMOTED = after(HAS_PASSED, gate.record("node2", Position(2, 200)))
+FOLLOWING = keys("node2", QUORUM | {"standby_cluster": {"host": "a"}})
+
+
+@pytest.mark.parametrize(
+    ("state", "member", "step"),
+    [
+        (keys(), REPLICA, Step.WAIT),
+        (keys(""), REPLICA, Step.WAIT),
+        (keys(""), replace(FENCED, follows_leader=True), Step.WAIT),
+        (ELECTED, REPLICA, Step.FENCE),
+        (keys("node2", running=(1, 3)), REPLICA, Step.WAIT),
+        (keys("node2", sync={}), REPLICA, Step.WAIT),
+        (FOLLOWING, REPLICA, Step.WAIT),
+        (ELECTED, FENCED, Step.REPORT),
+        (reported(ELECTED, node3=100), replace(FENCED, follows_leader=True), Step.WAIT),
+        (reported(ELECTED, node3=100), replace(FENCED, was_unfenced=True), Step.REPORT),
+        (after(reported(ELECTED, node3=100), {LOCK: "node2"}), FENCED, Step.REPORT),
+        (reported(HAS_PASSED, node3=100), replace(FENCED, follows_leader=True), Step.WAIT),
+        (PROMOTED, FENCED, Step.WAIT),
+        (PROMOTED, replace(FENCED, follows_leader=True), Step.LIFT),
+        # The old primary has its lock back, so the fence must let it pass.
+        (keys(), FENCED, Step.FENCE),
+        (keys("node3"), FENCED, Step.WAIT),
+        (keys("node3"), replace(FENCED, is_primary=True), Step.RECORD),
+        (keys("node3", FOLLOWING.document(CONFIG)), FENCED, Step.RECORD),
+        (after(keys("node3"), gate.record("node3", None)), FENCED, Step.LIFT),
+        (keys(), OLD, Step.WAIT),
+        (after(keys(), {SYNC: json.dumps(VOTERS)}), OLD, Step.RECORD),
+        (keys(""), OLD, Step.WAIT),
+        (ELECTED, OLD, Step.STOP),
+        (after(HAS_PASSED, {LOCK: "node1"}), OLD, Step.STOP),
+        (keys("node2", PAUSED), replace(OLD, fence=frozenset({NODE3})), Step.WAIT),
+        (ELECTED, replace(OLD, fence=frozenset({NODE3}), is_primary=False), Step.REPORT),
+    ],
+)
+def test_next_step_of_a_member(state, member, step):
+    assert gate.next_step(state, member) is step
+
+
+def with_sync(**changes):
+    """Return a candidate after the primary has changed /sync, and has not recorded its position."""
+    return after(keys(), {SYNC: json.dumps(VOTERS | changes)}, {LOCK: "node2"})
+
+
+ONE_VOTER, ALONE = {"sync_standby": "node2", "quorum": 0}, {"sync_standby": None, "quorum": 0}
+
+
+@pytest.mark.parametrize(
+    ("state", "lsn", "waited", "passes", "reason"),
+    [
+        (reported(ELECTED, node3=150), 150, 0, True, "node2 has all WAL of node2, node3"),
+        (reported(ELECTED, node3=150, node1=151), 150, 0, True, "all WAL of node2, node3"),
+        (reported(ELECTED, node1=150), 150, 0, True, "all WAL of node1, node2"),
+        (reported(ELECTED, node3=151), 150, 0, False, "node3 has WAL that node2 lacks"),
+        (reported(ELECTED, node1=151), 150, 1, None, "node1 has WAL that node2 lacks"),
+        (reported(ELECTED, node1=151), 150, 2, False, "node1 has WAL that node2 lacks"),
+        (ELECTED, 150, 19, None, "the last commit may be only on node1 and node3"),
+        (ELECTED, 150, 20, False, "the last commit may be only on node1 and node3"),
+        (keys("node2", sync=VOTERS | ONE_VOTER), 100, 0, True, "all WAL of node2"),
+        (keys("node2", sync=VOTERS | ONE_VOTER), 99, 0, None, "may be only on node1"),
+        (with_sync(**ONE_VOTER), 150, 0, None, "may be only on node1"),
+        (reported(with_sync(**ONE_VOTER), node3=150), 150, 0, True, "node2, node3"),
+        (reported(with_sync(**ONE_VOTER), node3=151), 150, 0, False, "node3 has WAL"),
+        (reported(with_sync(**ALONE), node3=150), 150, 0, None, "may be only on node1"),
+        (reported(with_sync(**ALONE), node1=150), 150, 0, True, "node1, node2"),
+        (keys("node2", sync={}), 0, 0, True, "commits have not waited for replicas"),
+        (PROMOTED, 0, 0, True, "has been the primary since it took the leader lock"),
+        (ELECTED, 0, 0, False, "could not read the end of the WAL on node2"),
+        (keys("node3"), 150, 0, False, "node2 does not hold the leader lock"),
+    ],
+)
+def test_verdict(state, lsn, waited, passes, reason):
+    verdict = gate.verdict(state, "node2", Position(1, lsn) if lsn else None, 3, waited)
+    assert (verdict.passes, reason in verdict.reason) == (passes, True), verdict
+
+
+def test_a_later_timeline_is_ahead_of_more_wal_on_an_earlier_one():
+    state = after(ELECTED, gate.report(ELECTED, "node3", Position(2, 120)))
+    assert gate.verdict(state, "node2", Position(1, 150), 3, 0).passes is False
+
+
+def test_the_last_primary_needs_no_other_member_unless_one_has_passed():
+    def passes(state):
+        return gate.verdict(after(state, {LOCK: "node1"}), "node1", Position(1, 100), 3, 0).passes
+
+    assert (passes(ELECTED), passes(HAS_PASSED)) == (True, None)
+
+
+def test_a_passage_depends_on_sync_and_changes_it():
+    passage = gate.passage(ELECTED, "node2")
+    assert SYNC in passage.unchanged
+    assert HAS_PASSED[SYNC].revision == HAS_PASSED[PASSED].revision
+    assert HAS_PASSED[SYNC].value == ELECTED[SYNC].value
+
+
+@pytest.mark.parametrize(
+    ("state", "obstacle"),
+    [
+        (keys(), ""),
+        (keys("", running=(2, 3)), ""),
+        (keys("", running=(2,)), "the last commit may be only on node1 and node3"),
+        (keys("", sync=VOTERS | ALONE, running=(2, 3)), "the last commit may be only on node1"),
+        (after(keys(""), {REFUSAL: "because"}), "because"),
+        (after(ELECTED, {REFUSAL: "because"}, gate.passage(ELECTED, "node2")), ""),
+        (after(keys(), {REFUSAL: "because"}), ""),
+    ],
+)
+def test_why_no_member_is_promoted(state, obstacle):
+    assert gate.obstacle(state, members=3) == obstacle
+
+
+def test_reports_of_removed_members_and_earlier_locks_do_not_count():
+    state = after(ELECTED, {f"{REPORTS}node9": json.dumps({"lock": 3, "position": [1, 1]})})
+    assert gate.reports(reported(state, node3=7)) == {"node3": (1, 7)}
+
+
+def test_metrics_have_the_reason_only_while_no_member_is_promoted():
+    assert 'pgha_gate_blocked{reason="a \\"b\\""} 1\n' in status.metrics(
+        f'{status.BLOCKED}a "b"', 7
+    )
+    assert status.metrics("on: watching node1", 7).endswith("gauge\n")
+
+
+# --- probes and cancels -----------------------------------------------------------------------
+
+
+def test_a_host_that_accepts_or_refuses_is_alive_and_one_that_drops_is_not(monkeypatch):
+    monkeypatch.setattr(socket, "SO_MARK", socket.SO_KEEPALIVE)  # a mark needs root
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as server:
+        address, port = server.getsockname()
+        assert probes.answers(address, [port])
+        with socket.socket() as client:
+            client.setblocking(False)
+            client.connect_ex((address, port))
+            select([server], [], [])
+            assert not probes.answers(address, [port])  # the kernel drops it: the backlog is full
+    assert probes.answers(address, [port])
+
+
+def test_probes_do_not_reach_the_program_that_listens(monkeypatch):
+    """This one accepts nothing, so complete connections would fill its queue."""
+    monkeypatch.setattr(socket, "SO_MARK", socket.SO_KEEPALIVE)
+    with socket.create_server(("127.0.0.1", 0), backlog=10) as server:
+        address, port = server.getsockname()
+        assert all(probes.answers(address, [port]) for _ in range(100))
+
+
+def test_a_connection_is_alive_until_it_has_to_repeat_a_packet():
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address, port = server.getsockname()
+        assert not probes.is_acknowledged(probes.CONNECTIONS.read_text(), address, port)
+        with socket.create_connection((address, port)):
+            table = probes.CONNECTIONS.read_text()
+    assert probes.is_acknowledged(table, address, port)
+    repeating = f"9: 0:1 0100007F:{port:04X} 01 22:0 01:14 00000002 {os.getuid()}"
+    assert not probes.is_acknowledged(f"{table}{repeating}\n", address, port)
+
+
+@pytest.mark.parametrize(
+    ("confirmed", "seconds"),
+    [([-1, -1, -1], 0), ([-1, 7, 7, 7], 2), ([7, 7, 8], 0), ([7, 0, 7], 2), ([7, -1, 7, 7], 1)],
+)
+def test_a_stall_lasts_until_more_is_confirmed(confirmed, seconds):
+    stall = cancels.Stall()
+    assert [stall.seconds(each, now) for now, each in enumerate(confirmed)][-1] == seconds
+
+
+def test_a_delayed_replica_lifts_its_fence_without_streaming():
+    member = Member("node3", frozenset({NODE1, NODE2}), fence=frozenset({NODE2}))
+    delayed = after(keys(), {"members/node3": json.dumps({"tags": {"nostream": True}})})
+    assert [gate.next_step(each, member) for each in (keys(), delayed)] == [Step.WAIT, Step.LIFT]
