@@ -26,6 +26,7 @@ END = "pgha-end"
 JOURNAL = f"timeout {READ_SECONDS} journalctl -qa -o short-unix --no-hostname"
 # The journal has an index of whole messages, so this takes no time even in gigabytes.
 PROMOTIONS = f"{JOURNAL} SYSLOG_IDENTIFIER=patroni 'MESSAGE=server promoting'"
+REWINDS = f"{JOURNAL} SYSLOG_IDENTIFIER=pgha-rewind"
 # The priorities leave out HAProxy's line for each session.
 MATCHES = (
     "SYSLOG_IDENTIFIER=patroni SYSLOG_IDENTIFIER=pgha-early-failover SYSLOG_IDENTIFIER=etcd"
@@ -110,7 +111,9 @@ class Journals:
             # Both reads begin at that time, so a timeout cuts off what matters least.
             seconds = -1 if name in self.cluster.rest_urls else 300
             before = scan(f"-r --since @{first} --until @{middle}", seconds, loops)
-            lines = self._run(name, f"{before} {scan(f'--since @{middle}', 200)} wait")
+            # A member can return, and be rewound, at any later time.
+            later = f"{scan(f'--since @{middle}', 200)} wait; {REWINDS} --since @{first}"
+            lines = self._run(name, f"{before} {later}")
             return events.parse(name, lines, ahead)
 
         answers = self._on_all(read)

@@ -1,27 +1,53 @@
-"""The script that runs pg_rewind for Patroni."""
+"""The script that runs pg_rewind for Patroni, between two real servers."""
 
+import shutil
 import subprocess
-from pathlib import Path
 
 import pytest
 
 from operations.util import files
+from pgha.procedures.why.events import parse
+from tests.support.local_postgres import Server, needs_postgres, running_server
 
-SOURCE = "dbname=postgres user=rewind_user host=10.0.0.12"
+pytestmark = needs_postgres
 
 
-@pytest.mark.parametrize("status", [0, 1])
-def test_the_primary_writes_after_a_successful_rewind(status: int, tmp_path: Path) -> None:
-    for name in ("pg_rewind", "psql"):
-        program = tmp_path / name
-        program.write_text(f'#!/bin/sh\necho "{name} $*" >>{tmp_path}/calls\nexit {status}\n')
-        program.chmod(0o700)
-    script = files.render("patroni/pgha-pg-rewind.j2", bin=tmp_path)
-    arguments = ["--restore-target-wal", "-D", "/data/pgdata", "--source-server", SOURCE]
-    done = subprocess.run(["sh", "-c", script, "sh", *arguments])
-    assert done.returncode == status
-    rewind, *writes = (tmp_path / "calls").read_text().splitlines()
-    assert rewind == f"pg_rewind {' '.join(arguments)}"
-    assert [write.startswith(f"psql -XAtq -d {SOURCE} -c SET") for write in writes] == (
-        [True] if status == 0 else []
-    )
+@pytest.mark.parametrize("commits", [0, 3])
+def test_a_rewind_logs_the_commits_that_it_discards_and_the_primary_writes_afterwards(commits):
+    with running_server() as old:
+        new = Server(old.home / "new")
+        new.home.mkdir()
+        shutil.chown(new.home, "postgres")
+        old.sql("ALTER SYSTEM SET wal_log_hints = on; ALTER SYSTEM SET wal_keep_size = '1GB';")
+        old.run("pg_ctl", "restart", "-D", old.data, "-l", old.home / "log")
+        old.run("pg_basebackup", "-D", new.data, "-R", "-N", "-c", "fast")
+        options = f"-c fsync=off -c listen_addresses= -k {new.home}"
+        new.run("pg_ctl", "start", "-D", new.data, "-l", new.home / "log", "-o", options)
+        try:
+            new.sql("SELECT pg_promote(); CHECKPOINT;")
+            old.sql("".join(f"CREATE TABLE t{number} ();" for number in range(commits)))
+            old.run("pg_ctl", "stop", "-D", old.data)
+            before = new.sql("SELECT txid_current()")
+            logged = rewind(old, new)
+            assert int(new.sql("SELECT txid_current()")) == int(before) + 2
+        finally:
+            new.run("pg_ctl", "stop", "-D", new.data, "-m", "immediate")
+            (old.data / "standby.signal").touch()
+            old.run("pg_ctl", "start", "-D", old.data, "-l", old.home / "log", "-o", options)
+    events = parse("node1", [f"1.0 pgha-rewind[7]: {logged}"])
+    assert [event.values[0][:9] for event in events] == (["3 commits"] if commits else [])
+    assert commits or logged == "pg_rewind has discarded no commit"
+
+
+def rewind(old, new):
+    """Run the script, and return what it has sent to the journal."""
+    journal = old.home / "systemd-cat"
+    journal.write_text("#!/bin/sh\ncat\n")
+    journal.chmod(0o755)
+    script = files.render("patroni/pgha-pg-rewind.j2", bin=old.bin)
+    source = f"host={new.home} port={new.port}"
+    return subprocess.run(
+        ["sh", "-c", script, "sh", "--no-sync", "-D", old.data, "--source-server", source],
+        env={"PATH": f"{old.home}:/usr/bin:/bin"}, user="postgres", cwd="/",
+        stdout=subprocess.PIPE, text=True, check=True,
+    ).stdout.strip()  # fmt: skip

@@ -19,6 +19,7 @@ SOURCES = {
     "postgres": ("patroni", r"(?!\s)(?:(?!:  )[^@])*(?:LOG|FATAL):  (?:\w{5}: )?"),
     "session": ("patroni", r"(?!\s)(?:(?!:  ).)*?"),
     "gate": ("pgha-early-failover", ""),
+    "rewind": ("pgha-rewind", ""),
     "unfreeze": ("pgha-unfreeze", ""),
     "etcd": ("etcd", ".*?"),
     "haproxy": ("haproxy", ""),
@@ -98,6 +99,9 @@ class Kind(Enum):
     ALONE = (
         "patroni", "Setting synchronous replication to 0 of", "commits do not wait for a replica")
     REWOUND = "patroni", "pg_rewind exit code=0", "pg_rewind has removed the WAL that diverged"
+    DISCARDED = (
+        "rewind", r"pg_rewind has discarded (\d+ commits, made from [\d :-]+ to [\d :-]+ UTC|an"
+        " unknown number of commits)", "")
     REWIND_FAILS = "patroni", "Failed to rewind", "pg_rewind fails"
 
     DISK_FULL = (

@@ -4,6 +4,7 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from math import inf
 from textwrap import wrap
 from typing import Any
 
@@ -94,6 +95,10 @@ class Report:
             ("cause", cause.sentence.format(self.incident.old)),
             ("writes", self._writes()),
             ("commits", self._commits(cause)),
+            *(
+                ("rewind", f"pg_rewind on {event.host} has discarded {event.values[0]}.")
+                for event in self.incident.find(Kind.DISCARDED, until=inf)
+            ),
         ]
 
     def _writes(self) -> str:
@@ -117,9 +122,12 @@ class Report:
                 f": {blocked[-1].values[0]}." if blocked else "."
             )
         verdicts = incident.find(Kind.PASSED, Kind.UNCHECKED, on=new)
+        is_accepted = verdicts and "accepted" in verdicts[-1].values[0]
+        if not is_accepted and (doubt := self._doubt()):
+            return f"Acknowledged commits may be lost: {doubt}."
         if verdicts and verdicts[-1].kind is Kind.PASSED:
             return f"No acknowledged commit is lost: the gate found that {verdicts[-1].values[0]}."
-        if incident.old == new:
+        if incident.old == new and not is_accepted:
             return f"No acknowledged commit is lost: {new} has continued with its own WAL."
         if cause is Cause.SWITCHOVER and incident.find(
             Kind.WAL_ENDS, on=new, since=incident.heartbeat or 0
@@ -130,6 +138,20 @@ class Report:
         reason = verdicts[-1].values[0] if verdicts else "replication is asynchronous"
         which = f" after {_clock(incident.last_commit)}" if incident.last_commit else ""
         return f"Commits{which} may be lost: {reason}."
+
+    def _doubt(self) -> str:
+        """Return what has happened since the promotion that its verdict does not cover, or "".
+
+        The verdict shows that the old primary has acknowledged no commit that its rewind discards.
+        """
+        incident, old, new = self.incident, self.incident.old, self.incident.new
+        since = incident.at + 1
+        if old != new and incident.find(Kind.HEARTBEAT, on=old, since=since, until=inf):
+            return f"{old} was the primary again afterwards, without a promotion"
+        rewinds = incident.find(Kind.DISCARDED, since=incident.at, until=inf)
+        rewinds += incident.find(Kind.REWOUND, on=new, since=since, until=inf)
+        others = sorted({event.host for event in rewinds if event.host != old or old == new})
+        return f"{listed(others)} had to be rewound afterwards" if others else ""
 
     def _to_do(self) -> Iterator[str]:
         old = self.incident.old

@@ -132,6 +132,30 @@ def test_only_the_gate_shows_that_a_failover_has_lost_no_commit() -> None:
     assert "may be lost: a loss of commits was accepted" in report(accepted)
 
 
+def later(incident: Incident, host: str, message: str) -> Incident:
+    added = parse(host, [f"{incident.at + 9000:f} {message}"])
+    return replace(incident, events=[*incident.events, *added])
+
+
+def test_each_rewind_that_discarded_commits_is_reported() -> None:
+    incident = recorded("primary-killed")
+    commits = "2 commits, made from 2026-03-01 03:12:00 to 2026-03-01 03:12:01 UTC"
+    message = f"pgha-rewind[7]: pg_rewind has discarded {commits}"
+    of_old = report(later(incident, incident.old, message))
+    assert f"pg_rewind on {incident.old} has discarded {commits}." in of_old
+    assert "No acknowledged commit is lost" in of_old
+    of_new = report(later(incident, incident.new, message))
+    assert f"may be lost: {incident.new} had to be rewound" in of_new
+    assert "No acknowledged commit is lost" not in of_new
+
+
+def test_the_verdict_does_not_cover_an_old_primary_that_has_returned() -> None:
+    incident = recorded("primary-suspended")
+    message = f"patroni[7]: INFO: no action. I am ({incident.old}), the leader with the lock"
+    text = report(later(incident, incident.old, message))
+    assert f"may be lost: {incident.old} was the primary again" in text
+
+
 def test_a_report_has_no_free_text_of_a_log() -> None:
     message = f"{SESSION} {DISK_FULL.replace('xlogtemp', 's3cret')} s3cret"
     text = report(adding(recorded("postmaster-killed"), message))
