@@ -4,6 +4,7 @@ from io import StringIO
 
 from pyinfra import host
 
+from agents.early_failover.ports import READER_PORTS
 from facts.haproxy import HaproxyChecks, HaproxySessions
 from facts.network import RoutedSessions, Session
 from operations import Commands, operation, packages
@@ -57,6 +58,7 @@ def configure(node: Node) -> Commands:
         metrics_port=PORTS["haproxy"],
         exporter=ServiceIdentity("prometheus", node.name),
         scripts=SCRIPTS,
+        reader_ports=READER_PORTS,
         twins=node.cluster.vrrp_peers(node.host),
         **timing,
     )

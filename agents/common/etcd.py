@@ -9,14 +9,14 @@ from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from http import HTTPStatus
 from http.client import HTTPException, HTTPResponse, HTTPSConnection
-from threading import Thread
+from threading import Lock, Thread
 from typing import Any
 
 from .keys import CONFIG, GATE, LOCK, MEMBERS, SWITCHOVER, SYNC, VOTES, Key, Keys, Transaction
 
 # A request that etcd has passed on to a lost leader is never answered, so waiting is short. It gets
-# longer while etcd is slow, or no request would succeed.
-LEAST_SECONDS, MOST_SECONDS = 1.0, 10.0
+# longer while etcd is slow, or no request would succeed. Only a write waits for etcd's disks.
+LEAST_SECONDS, MOST_SECONDS = {"read": 1.0, "write": 2.0}, 10.0
 
 
 class EtcdError(Exception):
@@ -24,14 +24,14 @@ class EtcdError(Exception):
 
 
 class Etcd:
-    """A client of etcd. After an EtcdError, it has to connect again.
+    """A client of etcd, which threads can share. After an EtcdError, it has to connect again.
 
     + on_change: called from another thread when the lock, a vote or a key of the gate changes.
       `has_changed` is true from then until the next read.
     """
 
     def __init__(self, on_change: Callable[[], object]) -> None:
-        self._on_change, self._timeout = on_change, LEAST_SECONDS
+        self._on_change, self._timeouts, self._lock = on_change, dict(LEAST_SECONDS), Lock()
         self._prefix, self._headers = "", dict[str, str]()
         self._connections: list[HTTPSConnection] = []
         self.has_changed = False
@@ -40,18 +40,16 @@ class Etcd:
     def is_connected(self) -> bool:
         return bool(self._connections)
 
-    def connect(self, patroni: Mapping[str, Any], endpoint: str) -> None:
+    def connect(self, patroni: Mapping[str, Any], endpoint: str, context: ssl.SSLContext) -> None:
         settings = patroni["etcd3"]
-        try:
-            context = ssl.create_default_context(cafile=settings["cacert"])
-            context.load_cert_chain(settings["cert"], settings["key"])
-        except OSError as error:
-            raise EtcdError(error) from None
-        self._prefix, self._headers = f"{patroni['namespace']}{patroni['scope']}/", {}
-        self._connections = [HTTPSConnection(endpoint, context=context) for _ in range(2)]
+        with self._lock:
+            self._disconnect()
+            self._prefix, self._headers = f"{patroni['namespace']}{patroni['scope']}/", {}
+            self._connections = [HTTPSConnection(endpoint, context=context) for _ in range(2)]
+            watch = self._connections[1]
         login = {"name": settings["username"], "password": settings["password"]}
         self._headers = {"Authorization": self._post("auth/authenticate", login)["token"]}
-        Thread(target=self._watch, args=[self._connections[1]], daemon=True).start()
+        Thread(target=self._watch, args=[watch], daemon=True).start()
 
     def read(self, *more: str) -> Keys:
         """Return the current keys. A member without a quorum does not answer."""
@@ -68,6 +66,7 @@ class Etcd:
                     _decode(item.get("value", "")),
                     int(item["mod_revision"]),
                     int(item.get("lease", 0)),
+                    int(item["create_revision"]),
                 )
                 for response in answer["responses"]
                 for item in response["response_range"].get("kvs", [])
@@ -86,10 +85,11 @@ class Etcd:
             else {"request_put": self._put(name, value, transaction.lease if name == LOCK else 0)}
             for name, value in transaction.changes.items()
         ]
-        return bool(self._post("kv/txn", {"compare": compare, "success": changes}).get("succeeded"))
+        answer = self._post("kv/txn", {"compare": compare, "success": changes}, "write")
+        return bool(answer.get("succeeded"))
 
     def revoke(self, lease: int) -> None:
-        self._post("kv/lease/revoke", {"ID": lease})
+        self._post("kv/lease/revoke", {"ID": lease}, "write")
 
     def _watch(self, connection: HTTPSConnection) -> None:
         """Report changes until the connection ends. The service also polls, but that is slower."""
@@ -106,19 +106,22 @@ class Etcd:
     def _key(self, name: str) -> str:
         return _encode(self._prefix + name)
 
-    def _post(self, path: str, request: Mapping[str, Any]) -> dict[str, Any]:
-        connection, began = self._connections[0], time.monotonic()
-        connection.timeout = self._timeout
-        try:
-            if connection.sock:
-                connection.sock.settimeout(self._timeout)
-            return dict(json.load(self._request(connection, path, request)))
-        except (OSError, HTTPException, ValueError) as error:
-            self._disconnect()
-            raise EtcdError(error) from None
-        finally:
-            took = time.monotonic() - began
-            self._timeout = min(max(LEAST_SECONDS, 2 * took), MOST_SECONDS)
+    def _post(self, path: str, request: Mapping[str, Any], kind: str = "read") -> dict[str, Any]:
+        with self._lock:
+            if not self._connections:
+                raise EtcdError("the connection is closed")
+            connection, began = self._connections[0], time.monotonic()
+            connection.timeout = self._timeouts[kind]
+            try:
+                if connection.sock:
+                    connection.sock.settimeout(connection.timeout)
+                return dict(json.load(self._request(connection, path, request)))
+            except (OSError, HTTPException, ValueError) as error:
+                self._disconnect()
+                raise EtcdError(error) from None
+            finally:
+                took = time.monotonic() - began
+                self._timeouts[kind] = min(max(LEAST_SECONDS[kind], 2 * took), MOST_SECONDS)
 
     def _request(
         self, connection: HTTPSConnection, path: str, request: Mapping[str, Any]
@@ -130,11 +133,19 @@ class Etcd:
         return response
 
     def _disconnect(self) -> None:
-        requests, watch = self._connections
-        self._connections = []
-        requests.close()
-        with suppress(OSError, AttributeError):  # it may have ended, or not have begun
-            watch.sock.shutdown(socket.SHUT_RDWR)
+        connections, self._connections = self._connections, []
+        if connections:
+            connections[0].close()
+            with suppress(OSError, AttributeError):  # the watch may have ended, or not have begun
+                connections[1].sock.shutdown(socket.SHUT_RDWR)
+
+
+def context_of(patroni: Mapping[str, Any]) -> ssl.SSLContext:
+    """Return the certificates that Patroni uses for etcd. Raises OSError."""
+    settings = patroni["etcd3"]
+    context = ssl.create_default_context(cafile=settings["cacert"])
+    context.load_cert_chain(settings["cert"], settings["key"])
+    return context
 
 
 def _encode(text: str) -> str:
@@ -142,4 +153,4 @@ def _encode(text: str) -> str:
 
 
 def _decode(text: str) -> str:
-    return b64decode(text).decode()
+    return b64decode(text).decode(errors="replace")

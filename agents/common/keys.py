@@ -1,15 +1,20 @@
-"""The keys in etcd: those of Patroni, and those of this service."""
+"""The keys in etcd: those of Patroni, and those of the promotion gate.
+
+People edit Patroni's keys. So their values are read as Patroni reads them, without raising errors.
+"""
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 LOCK, SYNC, CONFIG, SWITCHOVER, MEMBERS = "leader", "sync", "config", "failover", "members/"
 VOTES, GATE = "early-failover/", "gate/"
-# The last primary and its position; the result of its self-test.
+# The record of the last primary; the result of its self-test.
 PRIMARY, PULSE = f"{GATE}primary", "pulse"
+LEAST_TTL, DEFAULT_TTL = 20, 30  # Patroni's
 
 
 class Key(NamedTuple):
@@ -18,6 +23,7 @@ class Key(NamedTuple):
     value: str = ""
     revision: int = 0
     lease: int = 0
+    created: int = 0
 
 
 class Transaction(NamedTuple):
@@ -34,15 +40,23 @@ class Transaction(NamedTuple):
 
 @dataclass(frozen=True)
 class Keys:
-    """The keys of the cluster at one revision of etcd, by their name below its prefix."""
+    """The keys of the cluster at one revision of etcd, by their name below its prefix.
+
+    + last_valid: the dynamic configuration that applies in place of one that Patroni rejects
+    """
 
     by_name: Mapping[str, Key] = field(default_factory=dict)
+    last_valid: Mapping[str, Any] = field(default_factory=dict)
 
     def __getitem__(self, name: str) -> Key:
         return self.by_name.get(name, Key())
 
     def document(self, name: str) -> dict[str, Any]:
-        return dict(json.loads(self[name].value or "{}"))
+        """Return the JSON object in a key, or {} if it has anything else."""
+        with suppress(ValueError):
+            if isinstance(value := json.loads(self[name].value), dict):
+                return value
+        return {}
 
     def documents(self, folder: str) -> dict[str, dict[str, Any]]:
         """Return the keys in a folder, by the rest of their name."""
@@ -60,42 +74,72 @@ class Keys:
 
     @property
     def primary(self) -> str:
-        """Return the member that has last recorded itself as the primary, or ""."""
-        return self.document(PRIMARY).get("name") or ""
+        """Return the member that has last passed the gate or recorded itself, or ""."""
+        return name if isinstance(name := self.document(PRIMARY).get("name"), str) else ""
+
+    def member(self, name: str) -> dict[str, Any]:
+        return self.document(MEMBERS + name)
 
     def address(self, name: str) -> str:
-        url: str = self.document(MEMBERS + name).get("conn_url", "")
-        return urlsplit(url).hostname or ""
+        with suppress(ValueError):
+            return urlsplit(str(self.member(name).get("conn_url"))).hostname or ""
+        return ""
 
     @property
     def sync_leader(self) -> str:
         """Return the primary that has last written /sync, or ""."""
-        return self.document(SYNC).get("leader") or ""
+        return str(self.document(SYNC).get("leader") or "")
 
     @property
     def voters(self) -> list[str]:
         """Return the replicas that may confirm commits."""
-        return [name for name in (self.document(SYNC).get("sync_standby") or "").split(",") if name]
+        names = str(self.document(SYNC).get("sync_standby") or "").split(",")
+        return [name.strip() for name in names if name.strip()]
 
     @property
     def quorum(self) -> int:
-        """Return how many voters may lack an acknowledged commit."""
-        return int(self.document(SYNC).get("quorum") or 0)
+        """Return how many voters may lack an acknowledged commit. In doubt, all but one may."""
+        return integer(self.document(SYNC).get("quorum") or 0, len(self.voters) - 1)
+
+    @property
+    def config(self) -> dict[str, Any]:
+        """Return the dynamic configuration, with the TTL that Patroni uses."""
+        config = self.document(CONFIG) or self.last_valid
+        ttl = integer(config.get("ttl", DEFAULT_TTL), self.last_valid.get("ttl", DEFAULT_TTL))
+        return {**config, "ttl": max(ttl, LEAST_TTL)}
 
     @property
     def ttl(self) -> float:
-        return float(self.document(CONFIG).get("ttl", 30))  # Patroni's default
+        return float(self.config["ttl"])
 
     @property
     def is_paused(self) -> bool:
-        return bool(self.document(CONFIG).get("pause"))
+        return is_true(self.config.get("pause"))
 
     @property
     def follows_other_site(self) -> bool:
-        return bool(self.document(CONFIG).get("standby_cluster"))
+        source = self.config.get("standby_cluster")
+        return isinstance(source, dict) and any(
+            map(source.get, ("host", "port", "restore_command"))
+        )
+
+    @property
+    def waits_for_quorum(self) -> bool:
+        is_quorum = str(self.config.get("synchronous_mode")).lower() == "quorum"
+        return is_quorum and not self.follows_other_site
 
     @property
     def is_synchronous(self) -> bool:
         """Return whether commits wait for replicas. A new or restored cluster has no /sync yet."""
-        is_on = bool(self.document(CONFIG).get("synchronous_mode"))
+        is_on = self.waits_for_quorum or is_true(self.config.get("synchronous_mode"))
         return is_on and bool(self.sync_leader) and not self.follows_other_site
+
+
+def integer(value: Any, otherwise: int = 0) -> int:
+    with suppress(ValueError, TypeError, OverflowError):
+        return int(value)
+    return otherwise
+
+
+def is_true(value: object) -> bool:
+    return str(value).lower() in ("on", "true", "yes", "1")

@@ -1,7 +1,8 @@
 """Usage: pgha-early-failover ACTION
 
-run PATRONI_CONFIG HANGS FAILOVER   the service
-pre-promote                         succeed when this member may be promoted
+run HANGS FAILOVER   the service
+pre-promote          succeed when this member may be promoted
+pre-promote test     print "ready" if that could work without the service
 
 HANGS is "replace" for a member that hangs, or only "report". FAILOVER is "early", or "late" to wait
 for the TTL of the leader lock.
@@ -14,8 +15,13 @@ from . import pre_promote
 if __name__ == "__main__":
     if sys.argv[1:] == ["pre-promote"]:
         sys.exit(pre_promote.main())
-    if sys.argv[1:2] != ["run"]:
-        sys.exit(__doc__)
-    from . import service  # only here: writes wait for pre-promote, so it imports little
+    from . import dcs, service, settings  # only here, since writes wait for pre-promote
 
-    service.main(sys.argv[2:])
+    match sys.argv[1:]:
+        case ["run", hangs, failover]:
+            service.main(failover == "early", hangs == "replace")
+        case ["pre-promote", "test"]:
+            dcs.Dcs(settings.load(), lambda: None)
+            print(pre_promote.READY)
+        case _:
+            sys.exit(__doc__)

@@ -1,6 +1,8 @@
 """The fence: a rule of nftables that keeps this member from streaming from other members."""
 
 import os
+from contextlib import suppress
+from ipaddress import IPv4Address
 from pathlib import Path
 
 from ..common import files
@@ -23,28 +25,39 @@ class Fence:
     """The fence of this host. Creating this object restores the one that was there before.
 
     + port: of PostgreSQL
+    + others: the addresses of all other members, which replace those of a damaged file
     """
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, others: frozenset[str]) -> None:
         self._port, self._file = port, Path(FILE)
-        self.addresses = frozenset(self._file.read_text().split() if self._file.exists() else ())
-        self._load()
+        self.addresses, self.is_sound = frozenset[str](), False
+        if os.path.lexists(FILE):
+            self.addresses = others
+            with suppress(OSError, ValueError):
+                addresses = (str(IPv4Address(word)) for word in self._file.read_text().split())
+                self.addresses = frozenset(addresses) or others
+            self._load()
 
     def set(self, addresses: frozenset[str]) -> None:
-        """Replace the fence; without addresses, lift it. Raises OSError if the disk is full."""
+        """Replace the fence; without addresses, lift it. It is sound if that raises no error.
+
+        The rule comes first, so that a full disk does not keep this member from a new primary.
+        """
+        self.addresses, self.is_sound = addresses, False
+        self._load()
         if addresses:
             files.replace(self._file, " ".join(sorted(addresses)), is_durable=True)
         else:
             self._file.unlink(missing_ok=True)
-        self.addresses = addresses
-        self._load()
+        self.is_sound = True
 
-    def repair(self) -> bool:
-        """Load the rule again if something has removed it, and return whether it had."""
-        is_missing = bool(self.addresses) and not nftables.has_rule(TABLE, "reject")
-        if is_missing:
-            self._load()
-        return is_missing
+    def is_missing(self) -> bool:
+        """Return whether something has removed the rule."""
+        return bool(self.addresses) and not nftables.has_rule(TABLE, "reject")
+
+    def rehearse(self) -> None:
+        """Raise the error that the next fence would meet on the disk."""
+        files.replace(self._file.with_name("test"), "test")
 
     def _load(self) -> None:
         addresses = nftables.address_set(self.addresses)

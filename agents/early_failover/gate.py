@@ -8,23 +8,29 @@ Patroni's pre_promote:
    member that holds the lock. It then reports where the WAL on its disk ends.
 2. A member is covered if it has reported no more WAL than the candidate has. The candidate passes
    when each acknowledged commit must be on a covered member.
-3. The new primary records itself. A member lifts its fence when it streams from there.
+3. Its passage makes it the last primary in the record. A member lifts its fence when it streams
+   from there.
 
 This also holds for commits that the old primary acknowledges later, such as after a freeze. Each
 needs the confirmation of a covered member, and those have confirmed nothing after their report.
+
+The record only moves forward. A primary that it has left behind is stopped, and has to pass the
+gate like any other member, even if its Patroni has taken the lock again.
 """
 
 import json
-from collections.abc import Collection
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from ..common.keys import GATE, LOCK, MEMBERS, PRIMARY, SYNC, Keys, Transaction
+from ..common.keys import GATE, LOCK, MEMBERS, PRIMARY, SYNC, Keys, Transaction, integer, is_true
 
-# Each member's position for a revision of the lock; the last member that has passed; why the last
-# candidate has not.
-REPORTS, PASSED, REFUSAL = f"{GATE}reports/", f"{GATE}passed", f"{GATE}refusal"
+# Each member's position for a revision of the lock; why the last candidate has not passed.
+REPORTS, REFUSAL = f"{GATE}reports/", f"{GATE}refusal"
+# Version 0.3 writes a passage here. It runs on some members until a deploy is complete.
+RELEASED_PASSAGE = f"{GATE}passed"
 # A member that is up reports within this time. Until then, a silent one may still be covered.
 REPORT_SECONDS = 2.0
 
@@ -33,11 +39,85 @@ class Position(NamedTuple):
     """Where WAL ends.
 
     A later timeline is ahead of any position on an earlier one: its primary has passed the gate, so
-    the WAL that it has left behind has no acknowledged commit.
+    the WAL that it has left behind has no acknowledged commit. `trusted` has the exception.
     """
 
     timeline: int
     lsn: int
+
+
+# --- the record of the last primary -----------------------------------------------------------
+
+
+class Record(NamedTuple):
+    """The member that has last passed the gate, or has been the primary without that.
+
+    + position: all commits from before this record end there; None if that is unknown
+    + timeline: the highest one that this or an earlier primary may have written
+    + is_promoted: False from its passage until it runs as the primary
+    + is_current: /sync has not changed since
+    """
+
+    name: str = ""
+    position: Position | None = None
+    timeline: int = 0
+    is_promoted: bool = False
+    is_current: bool = False
+
+
+def last_primary(keys: Keys) -> Record:
+    """Return the record. A restore or an upgrade deletes /sync, and so begins a new history."""
+    value, revision = keys.document(PRIMARY), keys[PRIMARY].revision
+    if not keys.primary or revision < keys[SYNC].created:
+        return Record()
+    position = _position(value)
+    timeline = max(integer(value.get("timeline")), position.timeline if position else 0)
+    passed = keys.document(RELEASED_PASSAGE).get("name")
+    if isinstance(passed, str) and keys[RELEASED_PASSAGE].revision > revision:
+        return Record(passed, None, timeline + 1)
+    is_promoted = bool(value.get("promoted", True))
+    return Record(keys.primary, position, timeline, is_promoted, revision >= keys[SYNC].revision)
+
+
+def _record(keys: Keys, name: str, position: Position | None, timeline: int, **more: bool) -> str:
+    floor = last_primary(keys).timeline if keys.is_synchronous else 0
+    value = {"name": name, "position": position, "timeline": max(floor, timeline), **more}
+    return json.dumps(value)
+
+
+def _position(document: Mapping[str, Any]) -> Position | None:
+    with suppress(KeyError, TypeError, ValueError):
+        return Position(*map(int, document["position"]))
+    return None
+
+
+def is_settled(keys: Keys) -> bool:
+    """Return whether the member that holds the lock has been recorded since it took the lock."""
+    is_recorded = bool(keys.leader) and keys.primary == keys.leader
+    return is_recorded and keys[PRIMARY].revision > keys[LOCK].revision
+
+
+def is_overtaken(keys: Keys, name: str, timeline: int) -> bool:
+    """Return whether the record has left a primary on this timeline behind.
+
+    Its Patroni may wake from a freeze, and renew a lock that is free without any election. A
+    primary on a later timeline was promoted by a person, while Patroni was paused.
+    """
+    last = last_primary(keys)
+    return keys.is_synchronous and name != last.name and 0 < timeline <= last.timeline
+
+
+def trusted(keys: Keys, history: Sequence[Position]) -> Position | None:
+    """Return a member's position, given where each of its timelines ends.
+
+    A replica that was promoted by hand has a timeline that the last primary has never had. That
+    primary may have gone on to acknowledge commits, so only the WAL before the fork counts.
+    """
+    last = last_primary(keys)
+    is_known = last.is_promoted and last.position and last.position.timeline == last.timeline
+    if is_known and last.name == keys.sync_leader:
+        history = [end for end in history if end.timeline <= last.timeline] or history
+    return history[-1] if history else None
 
 
 # --- what each member does --------------------------------------------------------------------
@@ -50,16 +130,20 @@ class Member:
     + others: the addresses of all other members
     + fence: the addresses that it is fenced from
     + is_primary: its PostgreSQL runs as a primary, or may do so
+    + timeline: of such a primary; 0 if unknown
     + follows_leader: it streams from the member that holds the lock
     + was_unfenced: its fence was missing for a while, so its report may be too low
+    + may_report: its fence would survive a reboot, and its disk has all that it has confirmed
     """
 
     name: str
     others: frozenset[str]
     fence: frozenset[str] = frozenset()
     is_primary: bool = False
+    timeline: int = 0
     follows_leader: bool = False
     was_unfenced: bool = False
+    may_report: bool = True
 
 
 class Step(Enum):
@@ -71,33 +155,37 @@ class Step(Enum):
     LIFT = auto()
 
 
-def is_settled(keys: Keys) -> bool:
-    """Return whether the member that holds the lock has been the primary since it took it."""
-    is_recorded = bool(keys.leader) and keys.primary == keys.leader
-    return is_recorded and keys[PRIMARY].revision > keys[LOCK].revision
-
-
 def fence_of(keys: Keys, member: Member) -> frozenset[str]:
-    """Return the addresses that a fenced member must not stream from."""
+    """Return the addresses that a fenced member must not stream from.
+
+    These include an overtaken primary that holds the lock: Patroni would rewind this member to it.
+    """
+    leader = keys.member(keys.leader)
+    timeline = integer(leader.get("timeline")) if leader.get("role") == "primary" else 0
+    if is_overtaken(keys, keys.leader, timeline):
+        return member.others
     return member.others - {keys.leader_address}
 
 
 def next_step(keys: Keys, member: Member) -> Step:
+    if member.is_primary and is_overtaken(keys, member.name, member.timeline):
+        return Step.STOP
     if not keys.leader_address:
         return Step.WAIT  # a fence stays: its candidate may have been promoted
-    if member.is_primary and _is_replaced(keys, member.name):
-        return Step.STOP
     if keys.leader == member.name:
-        is_current = is_settled(keys) and keys[PRIMARY].revision > keys[SYNC].revision
-        if not is_current and (member.is_primary or keys.follows_other_site):
+        last = last_primary(keys)
+        is_recorded = is_settled(keys) and last.is_current and last.is_promoted
+        if not is_recorded and (member.is_primary or keys.follows_other_site):
             return Step.RECORD
-        return Step.LIFT if member.fence and is_settled(keys) else Step.WAIT
+        return Step.LIFT if member.fence and is_recorded else Step.WAIT
+    if member.is_primary and keys.is_synchronous and not keys.is_paused:
+        return Step.STOP  # Patroni does that, too, unless it is frozen
     has_candidate = keys.is_synchronous and not is_settled(keys)
     if (has_candidate or member.fence) and member.fence != fence_of(keys, member):
         return Step.FENCE
     if has_candidate:
         is_due = member.was_unfenced or member.name not in reports(keys)
-        return Step.REPORT if is_due and not member.is_primary else Step.WAIT
+        return Step.REPORT if is_due and member.may_report and not member.is_primary else Step.WAIT
     # Until it streams from the new primary, its Patroni may be frozen or without etcd, and its
     # PostgreSQL would return to the old one.
     has_left = member.follows_leader or _reads_only_archive(keys, member.name)
@@ -106,18 +194,8 @@ def next_step(keys: Keys, member: Member) -> Step:
 
 def _reads_only_archive(keys: Keys, name: str) -> bool:
     """Return whether a member is a delayed replica. Its Patroni connects it to no primary."""
-    return bool(keys.document(MEMBERS + name).get("tags", {}).get("nostream"))
-
-
-def _is_replaced(keys: Keys, name: str) -> bool:
-    """Return whether a primary has to stop. Patroni does that, too, unless it is frozen.
-
-    A frozen primary can also take a free lock again. Patroni prevents this only after the new
-    primary has published its timeline.
-    """
-    passed = keys.document(PASSED).get("name", name)
-    is_overtaken = passed != name and keys[PASSED].revision > keys[PRIMARY].revision
-    return keys.is_synchronous and not keys.is_paused and (keys.leader != name or is_overtaken)
+    tags = keys.member(name).get("tags")
+    return isinstance(tags, dict) and is_true(tags.get("nostream"))
 
 
 def report(keys: Keys, name: str, position: Position) -> Transaction:
@@ -125,22 +203,42 @@ def report(keys: Keys, name: str, position: Position) -> Transaction:
     return Transaction([LOCK], {REPORTS + name: json.dumps(value)})
 
 
-def record(name: str, position: Position | None) -> Transaction:
+def record(keys: Keys, name: str, position: Position | None) -> Transaction:
     """Return the record of a primary, whose position was measured after /sync was read."""
-    value = {"name": name, "position": position}
-    return Transaction([LOCK, SYNC, PASSED], {PRIMARY: json.dumps(value)})
+    value = _record(keys, name, position, position.timeline if position else 0)
+    return Transaction([LOCK, SYNC, PRIMARY], {PRIMARY: value})
 
 
 def reports(keys: Keys) -> dict[str, Position]:
     """Return the positions of the members that are fenced for the current candidate."""
     return {
-        name: Position(*each["position"])
+        name: position
         for name, each in keys.documents(REPORTS).items()
-        if each["lock"] == keys[LOCK].revision
+        if each.get("lock") == keys[LOCK].revision and (position := _position(each))
     }
 
 
 # --- what the candidate does ------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Candidate:
+    """What the member that holds the lock has observed.
+
+    + members: how many the inventory has. Dedicated replicas count, too: one may have confirmed
+      commits before it got its purpose.
+    + waited: for how many seconds it has been at the gate
+    + followers: the positions of members that stream from it. That replaces a fence and a report:
+      their Patroni returns them to another member only if that one holds the lock.
+    + has_forgotten: it was re-created from a backup, and may lack what it has confirmed
+    """
+
+    name: str
+    position: Position | None
+    members: int
+    waited: float = 0.0
+    followers: Mapping[str, Position] = field(default_factory=dict)
+    has_forgotten: bool = False
 
 
 class Verdict(NamedTuple):
@@ -151,59 +249,70 @@ class Verdict(NamedTuple):
 
 
 def has_all_commits(keys: Keys, covered: Collection[str], position: Position, members: int) -> bool:
-    """Return whether each acknowledged commit is on one of the covered members.
-
-    + position: of the candidate
-    + members: how many the inventory has. Dedicated replicas count, too: one may have confirmed
-      commits before it got its purpose.
-    """
-    # A record is outdated by any later write of /sync, so also by a member that has passed.
-    last = keys.document(PRIMARY) if keys[PRIMARY].revision > keys[SYNC].revision else {}
-    if last.get("name") in covered:
+    """Return whether each acknowledged commit is on the candidate, whose WAL ends at `position`."""
+    last = last_primary(keys)
+    if last.is_current and last.name in covered:
         return True
+    # An overtaken primary may have written /sync. That says nothing about its successor's commits.
+    is_foreign = not last.is_current and last.name not in (keys.sync_leader, *covered)
+    if is_foreign and position.timeline <= last.timeline:
+        return False
     if len({keys.sync_leader, *keys.voters} & {*covered}) <= keys.quorum:
         return False
     # That covers the commits since /sync was written. Patroni removes a voter without checking that
     # the others have what it has confirmed. These earlier commits are on the primary, they end
     # before its recorded position, and each is on at least two members.
-    has_earlier = bool(last.get("position")) and position >= Position(*last["position"])
-    return keys.sync_leader in covered or has_earlier or len(covered) >= members - 1
+    has_primary = {keys.sync_leader, last.name or keys.sync_leader} <= {*covered}
+    has_earlier = last.is_current and last.position is not None and position >= last.position
+    return has_primary or has_earlier or len(covered) >= members - 1
 
 
-def verdict(
-    keys: Keys, name: str, position: Position | None, members: int, waited: float
-) -> Verdict:
-    """Return whether a member may be promoted.
-
-    + waited: for how many seconds it has been at the gate
-    """
+def verdict(keys: Keys, candidate: Candidate) -> Verdict:
+    """Return whether a member may be promoted."""
+    name, position, last = candidate.name, candidate.position, last_primary(keys)
     if keys.leader != name:
         return Verdict(False, f"{name} does not hold the leader lock")
     if not keys.is_synchronous:
         return Verdict(True, "commits have not waited for replicas")
-    if is_settled(keys):
+    if is_settled(keys) and last.is_promoted:
         return Verdict(True, f"{name} has been the primary since it took the leader lock")
     if position is None:
-        return Verdict(False, f"could not read the end of the WAL on {name}")
-    positions = reports(keys) | {name: position}
+        is_final = candidate.waited >= REPORT_SECONDS
+        return Verdict(False if is_final else None, f"could not read the end of the WAL on {name}")
+    positions = {**candidate.followers, **reports(keys), name: position}
+    if candidate.has_forgotten:
+        del positions[name]
+    if last.position and positions.get(last.name, last.position) < last.position:
+        del positions[last.name]  # its data was replaced by older data
     covered = sorted(each for each in positions if positions[each] <= position)
-    if has_all_commits(keys, covered, position, members):
+    if has_all_commits(keys, covered, position, candidate.members):
         return Verdict(True, f"{name} has all WAL of {', '.join(covered)}")
-    best = max(positions, key=positions.__getitem__)
-    if has_all_commits(keys, positions, positions[best], members):
-        is_final = waited >= REPORT_SECONDS or {*keys.voters} <= positions.keys()
+    best = max(positions, key=positions.__getitem__, default="")
+    if best and has_all_commits(keys, positions, positions[best], candidate.members):
+        is_final = candidate.waited >= REPORT_SECONDS or {*keys.voters} <= positions.keys()
         return Verdict(False if is_final else None, f"{best} has WAL that {name} lacks")
-    return Verdict(False if waited >= keys.ttl else None, _unknown(keys, positions))
+    return Verdict(False if candidate.waited >= keys.ttl else None, _unknown(keys, positions))
 
 
-def passage(keys: Keys, name: str) -> Transaction:
+def has_passed(keys: Keys) -> bool:
+    """Return whether the passage of the member that holds the lock is in etcd already."""
+    last = last_primary(keys)
+    return is_settled(keys) and last.is_current and not last.is_promoted
+
+
+def passage(keys: Keys, name: str, position: Position | None) -> Transaction:
     """Return the end of the gate, which fails if the verdict is outdated.
 
     Before the old primary commits without replicas, it removes them from /sync, if that key is
-    unchanged. Writing the key again makes this fail.
+    unchanged. Writing the key again makes this fail. The record keeps the lowest position that has
+    all earlier commits. So the next candidate needs no more than this one if no promotion follows.
     """
-    sync = {SYNC: keys[SYNC].value} if keys.is_synchronous else {}
-    return Transaction([LOCK, SYNC, PRIMARY], {**sync, PASSED: json.dumps({"name": name})})
+    last, sync = last_primary(keys), {SYNC: keys[SYNC].value} if keys.is_synchronous else {}
+    is_compared = not (is_settled(keys) and last.is_promoted)
+    bounds = (position if is_compared else None, last.position if last.is_current else None)
+    timeline = (position.timeline if position else last.timeline) + 1
+    value = _record(keys, name, min(filter(None, bounds), default=None), timeline, promoted=False)
+    return Transaction([LOCK, SYNC, PRIMARY], {**sync, PRIMARY: value})
 
 
 def refusal(reason: str) -> Transaction:
@@ -224,10 +333,9 @@ def obstacle(keys: Keys, members: int) -> str:
     running = [name for name in states if states[name].get("state") == "running"]
     if not (keys.leader or has_all_commits(keys, running, Position(2**32, 0), members)):
         return _unknown(keys, running)
-    is_current = keys[REFUSAL].revision > max(keys[PRIMARY].revision, keys[PASSED].revision)
-    return keys[REFUSAL].value if is_current else ""
+    return keys[REFUSAL].value if keys[REFUSAL].revision > keys[PRIMARY].revision else ""
 
 
 def _unknown(keys: Keys, answering: Collection[str]) -> str:
-    silent = sorted({keys.sync_leader, *keys.voters} - {*answering})
+    silent = sorted({last_primary(keys).name, keys.sync_leader, *keys.voters} - {"", *answering})
     return f"the last commit may be only on {' and '.join(silent) or 'a member that is down'}"

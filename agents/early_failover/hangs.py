@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable
+from concurrent.futures import Future, wait
 from enum import Enum
 from threading import Thread
 from typing import NamedTuple
@@ -33,6 +34,20 @@ class Hang(NamedTuple):
         return self.cause if self.seconds >= seconds else None
 
 
+def begin(test: Callable[[], Cause | None]) -> "Future[Cause | None]":
+    """Run a test in a thread. An executor's thread would delay the end of the service."""
+    result = Future[Cause | None]()
+
+    def run() -> None:
+        try:
+            result.set_result(test())
+        except Exception as error:
+            result.set_exception(error)
+
+    Thread(target=run, daemon=True).start()
+    return result
+
+
 class Stopwatch:
     """Runs tests that may never return. It counts ticks, so a pause of this host adds no time.
 
@@ -44,10 +59,12 @@ class Stopwatch:
 
     def until_passed(self, test: Callable[[], Cause | None], if_it_hangs: Cause) -> None:
         """Repeat a test until it returns no cause."""
-        while cause := self._run(test, if_it_hangs):
-            time.sleep(TICK_SECONDS)
-            self._count(cause)
-        self.hang = Hang()
+        try:
+            while cause := self._run(test, if_it_hangs):
+                time.sleep(TICK_SECONDS)
+                self._count(cause)
+        finally:  # an error of the test itself is no hang
+            self.hang = Hang()
 
     def rest(self, seconds: float) -> None:
         for _ in range(round(seconds / TICK_SECONDS)):
@@ -55,14 +72,10 @@ class Stopwatch:
             time.sleep(TICK_SECONDS)
 
     def _run(self, test: Callable[[], Cause | None], if_it_hangs: Cause) -> Cause | None:
-        results: list[Cause | None] = []
-        thread = Thread(target=lambda: results.append(test()), daemon=True)
-        thread.start()
-        thread.join(TICK_SECONDS)
-        while not results:
+        result = begin(test)
+        while not wait([result], TICK_SECONDS).done:
             self._count(self.hang.cause or if_it_hangs)
-            thread.join(TICK_SECONDS)
-        return results[0]
+        return result.result()
 
     def _count(self, cause: Cause) -> None:
         self.hang = Hang(cause, self.hang.seconds + TICK_SECONDS)

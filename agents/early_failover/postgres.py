@@ -10,7 +10,7 @@ import signal
 import struct
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -25,7 +25,9 @@ END = re.compile(r"WAL statistics between \S+ and (\w+)/(\w+):")
 # The titles of processes. That of a client's session has its address and port.
 SESSION, WAL_SENDER = rb"^(?!.* walsender ).*(\[local\]|\(\d+\))", rb" walsender "
 SENDER = "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'"
-COMMAND_SECONDS = 20
+COMMAND_SECONDS, QUERY_SECONDS = 20, 3
+# Matches the label of a backup. pg_rewind and pg_basebackup copy all WAL that the primary has.
+OF_BACKUP = r"LABEL: (?!pg_basebackup)."
 # This flushes a record of WAL. It needs no table, and does not wait for a replica.
 COMMIT = "pg_logical_emit_message(true, 'pgha', 'test')"
 COMMIT_OPTIONS = "-c synchronous_commit=local -c lock_timeout=1s"
@@ -51,9 +53,17 @@ class Shutdown(NamedTuple):
 
 @dataclass(frozen=True)
 class Postgres:
-    bin_dir: str
+    deployed_bin_dir: str
     data_dir: Path
     port: int
+
+    @property
+    def bin_dir(self) -> str:
+        """Return the programs for the data's version, which an upgrade changes before a deploy."""
+        with suppress(OSError, ValueError):
+            version = int((self.data_dir / "PG_VERSION").read_text())
+            return re.sub(r"\d+(?=/bin$)", str(version), self.deployed_bin_dir)
+        return self.deployed_bin_dir
 
     @property
     def psql(self) -> list[str]:
@@ -146,30 +156,57 @@ class Postgres:
         if pid and status in ("ready", "standby"):
             os.kill(pid, signal.SIGKILL)
 
-    def sender(self) -> str:
-        """Return the address that it streams from, or ""."""
+    def query(self, sql: str, address: str = "", login: Mapping[str, str] = {}) -> str | None:
+        """Return the result of a query, here or on another member; None if it fails or is slow."""
+        command = [*(self.psql_to(address) if address else self.psql), "-c", sql]
         with suppress(OSError, subprocess.SubprocessError):
-            done = subprocess.run([*self.psql, "-c", SENDER], capture_output=True, timeout=3)
-            return done.stdout.decode().strip()
-        return ""
-
-    def position(self) -> Position | None:
-        """Return where the last complete record of WAL ends, or None if that is unknown."""
-        try:
-            # While a member is re-created, its disk does not show what it has confirmed.
-            (self.data_dir / "global/pg_control").stat()
-            if (self.data_dir / "backup_label").exists():
-                return None
-            last = ""
-            # No record begins in the last segments if a long one ends there.
-            for first in self._used_segments():
-                last = last if last[:8] == first[:8] else first
-                wal = self.data_dir / "pg_wal"
-                if end := END.search(self._run("pg_waldump", "--stats", "-p", wal, first, last)):
-                    return Position(int(first[:8], 16), int(end[1], 16) << 32 | int(end[2], 16))
-        except OSError:
-            pass
+            return subprocess.check_output(
+                command, env=login, stderr=subprocess.DEVNULL, text=True, timeout=QUERY_SECONDS
+            ).strip()
         return None
+
+    def has_forgotten(self) -> bool:
+        """Return whether its data is from a backup, and has not caught up with a primary since.
+
+        PostgreSQL renames the label when its recovery begins, and never reads it again.
+        """
+        for name in ("backup_label", "backup_label.old"):
+            with suppress(FileNotFoundError):
+                return bool(re.search(OF_BACKUP.encode(), (self.data_dir / name).read_bytes()))
+        return False
+
+    def note_caught_up(self) -> None:
+        (self.data_dir / "backup_label.old").unlink(missing_ok=True)
+
+    def timeline(self) -> int:
+        """Return the last timeline with WAL on its disk, or 0."""
+        with suppress(OSError):
+            return int(next(self._used_segments(), "0")[:8], 16)
+        return 0
+
+    def history(self, seconds: float = COMMAND_SECONDS) -> list[Position]:
+        """Return where its timelines end, last its last complete record; [] if that is unknown."""
+        # While a member is re-created or rewound, its disk does not show what it has confirmed.
+        has_data = (self.data_dir / "global/pg_control").exists()
+        if not has_data or (self.data_dir / "backup_label").exists():
+            return []
+        last = ""
+        # No record begins in the last segments if a long one ends there.
+        for first in self._used_segments():
+            last = last if last[:8] == first[:8] else first
+            arguments = ("--stats", "-p", self.data_dir / "pg_wal", first, last)
+            if end := END.search(self._run("pg_waldump", *arguments, seconds=seconds)):
+                return self.with_forks(Position(int(first[:8], 16), _lsn(end[1], end[2])))
+        return []
+
+    def with_forks(self, end: Position) -> list[Position]:
+        """Return where the ancestors of a timeline end, and then its own end."""
+        forks = []
+        with suppress(OSError):  # the first timeline has no such file
+            text = (self.data_dir / f"pg_wal/{end.timeline:08X}.history").read_text(errors="ignore")
+            forks = re.findall(r"^(\d+)\t([0-9A-F]+)/([0-9A-F]+)", text, re.MULTILINE)
+        ends = [Position(int(timeline), _lsn(high, low)) for timeline, high, low in forks]
+        return [*ends, end] if end.timeline else []
 
     def _used_segments(self) -> Iterator[str]:
         """Yield the names of segments, the last one first, without those that wait to be reused."""
@@ -189,16 +226,20 @@ class Postgres:
                 return int(pid), "".join(lines[6:7]).strip()
         return 0, ""
 
-    def _run(self, program: str, *arguments: str | Path) -> str:
+    def _run(self, program: str, *arguments: str | Path, seconds: float = COMMAND_SECONDS) -> str:
         """Return what a program prints. pg_waldump always ends with an error at the end of WAL."""
         command = [f"{self.bin_dir}/{program}", *arguments]
         try:
             done = subprocess.run(
-                command, capture_output=True, env={"LC_ALL": "C"}, timeout=COMMAND_SECONDS
+                command, capture_output=True, env={"LC_ALL": "C"}, timeout=seconds
             )
         except subprocess.TimeoutExpired:
             raise TimeoutError(f"{program} did not end") from None
         return done.stdout.decode(errors="replace")
+
+
+def _lsn(high: str, low: str) -> int:
+    return int(high, 16) << 32 | int(low, 16)
 
 
 def _children(parent: int, pattern: bytes) -> list[int]:

@@ -1,6 +1,7 @@
-"""Patroni's pre_promote: it succeeds when the service lets this member pass the gate.
+"""Patroni's pre_promote: it succeeds when this member has passed the gate.
 
-Writes wait for this program, so it imports little and leaves the work to the service.
+Writes wait for this program, so it imports little and leaves the work to the service, which is
+connected to etcd already. If the service does not answer, this program takes the same steps itself.
 """
 
 import os
@@ -13,37 +14,46 @@ PASSED, REFUSED = "allowed: ", "refused: "
 # With this file, a person accepts the loss of commits: for one promotion, and for two minutes. It
 # is not in the service's directory, since it has to work without the service.
 ACCEPTED, ACCEPTED_SECONDS = "/run/postgresql/pgha-accept-data-loss", 120
-# systemd restarts the service within a second, and within half a minute if it hangs.
-CONNECT_SECONDS, ANSWER_SECONDS = 10, 120
+SERVICE_SECONDS, LONGEST_SECONDS = 2, 60
+READY = "ready"
 
 
 def is_accepted() -> bool:
     try:
         return abs(time.time() - os.stat(ACCEPTED).st_mtime) < ACCEPTED_SECONDS  # noqa: PTH116
-    except FileNotFoundError:
+    except OSError:
         return False
 
 
 def verdict() -> str:
-    """Return the answer of the service, or "" if there is none."""
-    end = time.monotonic() + CONNECT_SECONDS
-    while time.monotonic() < end:
-        with socket.socket(socket.AF_UNIX) as service, suppress(OSError):
-            service.settimeout(ANSWER_SECONDS)
+    began = time.monotonic()
+    with socket.socket(socket.AF_UNIX) as service:
+        with suppress(OSError):
+            service.settimeout(SERVICE_SECONDS)
             service.connect(SOCKET)
             if answer := service.recv(4096):
                 return answer.decode()
-        time.sleep(0.1)
-    return ""
+        try:
+            from . import candidate, settings
+
+            return candidate.without_service(settings.load(), began)
+        except Exception as error:
+            problem = f"the gate does not work: {error}"
+        if is_accepted():
+            return f"{PASSED}a loss of commits was accepted, since {problem}"
+        with suppress(OSError):  # the service may still have the settings that were valid last
+            service.settimeout(LONGEST_SECONDS)
+            if answer := service.recv(4096):
+                return answer.decode()
+    return REFUSED + problem
 
 
 def main() -> int:
-    without_service = PASSED if is_accepted() else REFUSED
-    answer = verdict() or f"{without_service}pgha-early-failover.service does not answer"
+    answer = verdict()
     if not answer.startswith(PASSED):
         print(f"WARNING: promotion {answer}")
         return 1
-    with suppress(FileNotFoundError):
+    with suppress(OSError):
         os.unlink(ACCEPTED)  # noqa: PTH108
     print(f"INFO: promotion {answer}")
     return 0

@@ -11,7 +11,6 @@ from contextlib import ExitStack, suppress
 from errno import ECONNREFUSED, EINPROGRESS
 from pathlib import Path
 from select import select
-from threading import Thread
 
 from . import nftables
 
@@ -33,7 +32,7 @@ CONNECTIONS, ESTABLISHED = Path("/proc/net/tcp"), "01"
 
 
 class Prober:
-    """Probes one host in a thread of its own.
+    """Probes one host.
 
     + on_failure: called after each probe that has failed
     """
@@ -44,7 +43,6 @@ class Prober:
         self._api_port, self._port, self._on_failure = api_port, port, on_failure
         self._etcd_port = etcd_port
         self._target, self._failures, self._given_up = ("", 0), 0, ""
-        Thread(target=self._run, daemon=True).start()
 
     def watch(self, address: str, lock: int) -> None:
         """Probe the host that has this revision of the lock; without an address, none."""
@@ -74,30 +72,30 @@ class Prober:
     def _leave_etcd(self, address: str) -> None:
         """Move Patroni to another etcd member before the vote, or it would not see its result."""
         self._reject(address, str(self._etcd_port))
-        with suppress(OSError):  # its watch sends nothing that the rule could reject
+        # Its watch sends nothing that the rule could reject.
+        with suppress(OSError, subprocess.SubprocessError):
             command = ["ss", "--kill", "--tcp", "-n", "dst", f"{address}:{self._etcd_port}"]
-            subprocess.run(command, capture_output=True)
+            subprocess.run(command, capture_output=True, timeout=1)
 
     def _reject(self, address: str, ports: str) -> None:
         self._given_up, addresses = address, nftables.address_set([address])
         nftables.load(TABLE, RULES.format(addresses=addresses, mark=MARK, ports=ports))
 
-    def _run(self) -> None:
-        while True:
-            target = self._target
-            # The kernel drops a probe if Patroni's queue is full. PostgreSQL has its own queue.
-            ports = [self._api_port, self._port] if self._failures else [self._api_port]
-            if target[0] and not answers(target[0], ports):
-                self._failures += target == self._target
-                if self._failures == 3 and self.unreachable:
-                    self._leave_etcd(target[0])
-                self._on_failure()
-            else:
-                self._failures = 0
-                if target[0] and target[0] == self._given_up:
-                    self._given_up = ""
-                    nftables.load(TABLE, "")
-                time.sleep(PAUSE_SECONDS)
+    def step(self) -> None:
+        target = self._target
+        # The kernel drops a probe if Patroni's queue is full. PostgreSQL has its own queue.
+        ports = [self._api_port, self._port] if self._failures else [self._api_port]
+        if target[0] and not answers(target[0], ports):
+            self._failures += target == self._target
+            if self._failures == 3 and self.unreachable:
+                self._leave_etcd(target[0])
+            self._on_failure()
+        else:
+            self._failures = 0
+            if target[0] and target[0] == self._given_up:
+                self._given_up = ""
+                nftables.load(TABLE, "")
+            time.sleep(PAUSE_SECONDS)
 
 
 def answers(address: str, ports: Sequence[int]) -> bool:

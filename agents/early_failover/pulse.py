@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from ..common.keys import PULSE, Keys, Transaction
+from ..common.keys import PULSE, Keys, Transaction, integer
 from . import probes
 from .hangs import Cause, Hang, Stopwatch
 from .postgres import COMMIT, COMMIT_OPTIONS
@@ -25,7 +25,7 @@ def beat(name: str, hang: Hang) -> Transaction:
 
 
 class Listener:
-    """Watches the last primary, also when its lock has expired. `run` never returns."""
+    """Watches the last primary, also when its lock has expired."""
 
     def __init__(self, settings: Callable[[], Settings]) -> None:
         self._settings, self._stopwatch = settings, Stopwatch()
@@ -45,14 +45,13 @@ class Listener:
         pulse = self._keys.document(PULSE)
         if pulse.get("name") != self._keys.primary:
             return Hang()
-        return Hang(Cause.__members__.get(pulse["cause"]), pulse["seconds"])
+        return Hang(Cause.__members__.get(str(pulse.get("cause"))), integer(pulse.get("seconds")))
 
-    def run(self) -> None:
-        while True:
-            if self._is_silent:
-                self._tested = self.address
-                self._stopwatch.until_passed(self._commit, Cause.SILENT)
-            time.sleep(SECONDS if self._is_silent else probes.PROBE_SECONDS)
+    def step(self) -> None:
+        if self._is_silent:
+            self._tested = self.address
+            self._stopwatch.until_passed(self._commit, Cause.SILENT)
+        time.sleep(SECONDS if self._is_silent else probes.PROBE_SECONDS)
 
     @property
     def _is_silent(self) -> bool:
@@ -62,7 +61,8 @@ class Listener:
     def _commit(self) -> Cause | None:
         """Try a commit. Any error is an answer, and an unreachable host is the prober's case."""
         settings, address = self._settings(), self._tested
-        if address != self.address or not probes.answers(address, settings.ports):
+        ports = (settings.api_port, settings.port)
+        if address != self.address or not probes.answers(address, ports):
             return None
         command = [*settings.postgres.psql_to(address), "-c", f"SELECT {COMMIT}"]
         environment = {**settings.remote_login, "PGOPTIONS": COMMIT_OPTIONS}

@@ -1,166 +1,195 @@
-"""The loop of the service: read etcd, and take the steps of the votes and of the gate."""
+"""The service. Its main thread is the gate, and each other part has a thread of its own.
 
-import os
+So no error and no wait of another part can end or delay the gate.
+"""
+
+import re
 import signal
 import socket
+import subprocess
 import sys
-import threading
 import time
-import traceback
 from contextlib import suppress
 from pathlib import Path
+from select import select
+from threading import Event, Thread
 
-from ..common.etcd import Etcd, EtcdError
-from ..common.keys import LOCK, PULSE, Key, Keys
-from . import cancels, gate, nftables, pre_promote, probes, selftest, status
+from ..common.etcd import EtcdError
+from ..common.keys import LOCK, Key, Keys, integer
+from . import cancels, candidate, gate, nftables, pre_promote, probes, selftest, settings, status
+from .dcs import Dcs
 from .fence import Fence
-from .gate import Position, Verdict
-from .settings import Settings, split
+from .postgres import SENDER
+from .settings import PRE_PROMOTE
 from .voting import Voting
 
-POLL_SECONDS = 0.5
+POLL_SECONDS, REHEARSAL_SECONDS = 0.5, 30
 
 
 class Service:
-    def __init__(self, patroni_file: Path, is_early: bool, replaces_hanging: bool) -> None:
-        self.settings, self.woken = Settings(patroni_file), threading.Event()
-        self.status, self.etcd = status.Status(), Etcd(self.woken.set)
-        self.fence, self.was_unfenced = Fence(self.settings.postgres.port), False
+    def __init__(self, is_early: bool, replaces_hanging: bool) -> None:
+        self.settings, self.woken, self.status = settings.load(), Event(), status.Status()
+        self.dcs = Dcs(self.settings, self.woken.set)
+        self.fence, self.was_unfenced = Fence(self.settings.port, self.others), False
         self.voting = Voting(
-            lambda: self.settings, self.etcd, self.woken.set, is_early, replaces_hanging
+            lambda: self.settings, self.dcs, self.status, self.woken.set, is_early, replaces_hanging
         )
-        self.keys, self.stopped_for, self.failed_connections = Keys(), Key(), 0
-        # Of this member as a candidate: its position, and since when which pre_promote waits.
-        self.position: Position | None = None
+        self.lock, self.stopped_for = Key(), Key(revision=-1)
+        # Of a member that was re-created: how much WAL it needs to have all that it has confirmed.
+        self.goal = 0
+        # Of this member as a candidate: what it has observed, and since when a pre_promote waits.
+        self.candidate: gate.Candidate | None = None
         self.waiting: list[tuple[float, socket.socket]] = []
+        self.server: socket.socket | None = None
+
+    @property
+    def others(self) -> frozenset[str]:
+        return frozenset(self.settings.members) - {self.settings.address}
 
     def run(self) -> None:
-        guard = cancels.Guard(lambda: (self.settings.postgres, self.settings.members))
-        threading.Thread(target=guard.run, daemon=True).start()
-        threading.Thread(target=self.listen, daemon=True).start()
+        repeat, guard = self.status.repeat, cancels.Guard(lambda: self.settings, self.status)
+        repeat("the settings", self.reload, POLL_SECONDS)
+        repeat("the socket", self.listen)
+        repeat("the rehearsal", self.rehearse, REHEARSAL_SECONDS)
+        repeat("the guard against cancel requests", guard.step, cancels.POLL_SECONDS)
+        self.voting.start()
         status.notify("READY=1")
         while True:
             status.notify("WATCHDOG=1")
             self.woken.clear()
-            self.status.set_hanging(self.voting.hanging)
-            try:
+            with self.status.surviving("the fence"):
+                self.keep_fence()
+            with self.status.surviving(status.GATE):
                 self.step()
-            except EtcdError as error:
-                self.failed_connections += 1
-                if self.failed_connections <= len(self.settings.etcd_endpoints):
-                    continue
-                self.status.set("off: etcd does not answer", f" ({error})")
-            except OSError as error:
-                self.status.set(f"{status.FAILING}{error}")
+            with self.status.surviving("the metrics"):
+                self.status.export()
             self.woken.wait(POLL_SECONDS)
 
+    def reload(self) -> None:
+        self.settings = settings.load()
+
     def listen(self) -> None:
-        Path(pre_promote.SOCKET).unlink(missing_ok=True)
-        with socket.socket(socket.AF_UNIX) as server:
-            server.bind(pre_promote.SOCKET)
-            server.listen()
-            while True:
-                client, _ = server.accept()
-                self.waiting.append((time.monotonic(), client))
-                self.woken.set()
+        """Wait for a call of pre_promote, for a limited time: the socket may have been removed."""
+        if not (self.server and Path(pre_promote.SOCKET).is_socket()):
+            Path(pre_promote.SOCKET).unlink(missing_ok=True)
+            self.server = socket.socket(socket.AF_UNIX)
+            self.server.bind(pre_promote.SOCKET)
+            self.server.listen()
+        if select([self.server], [], [], REHEARSAL_SECONDS / 10)[0]:
+            self.waiting.append((time.monotonic(), self.server.accept()[0]))
+            self.woken.set()
+
+    def rehearse(self) -> None:
+        """Try what only a failover would use, so that a defect shows before that."""
+        if self.settings.has_gate:
+            done = subprocess.run([PRE_PROMOTE, "test"], capture_output=True, text=True, timeout=30)
+            if done.stdout.strip() != pre_promote.READY:
+                reason = "".join(done.stderr.splitlines()[-1:]) or "it does not run the gate"
+                raise RuntimeError(f"{PRE_PROMOTE} cannot work: {reason}")
+            self.fence.rehearse()
+
+    def keep_fence(self) -> None:
+        if self.fence.is_missing():
+            self.was_unfenced, self.fence.is_sound = True, False
+            print("restoring the fence, which is missing from nftables")
+        if not self.fence.is_sound:
+            self.fence.set(self.fence.addresses)
 
     def step(self) -> None:
-        self.settings = self.settings.current()
-        if self.fence.repair():
-            self.was_unfenced = True
-            print("restored the fence, which something had removed from nftables")
         waiting = self.waiting[:1]  # its verdict needs a read that begins after its request
         # etcd may be electing a leader now. A request would time out, and delay the vote.
-        if self.voting.is_in_doubt and not (waiting or self.etcd.has_changed):
+        if self.voting.is_in_doubt and not (waiting or self.dcs.has_changed):
             return
-        keys = self.read()
-        state = self.voting.step(keys)
-        self.guard_promotion(keys)
+        try:
+            keys = self.dcs.current(self.settings)
+        except EtcdError as error:
+            if re.search("authentication failed|certificate", str(error)):
+                self.status.set(status.GATE, f"{status.FAILING}could not log in to etcd")
+            elif self.dcs.has_tried_all:
+                self.status.set(status.GATE, status.NO_ETCD, f" ({error})")
+            else:
+                self.woken.set()
+            return
+        if keys[LOCK] != self.lock or gate.is_settled(keys):
+            self.lock, self.candidate = keys[LOCK], None
+        self.voting.update(keys)
         for since, client in waiting:
             self.answer(keys, client, time.monotonic() - since)
+        self.status.set(status.GATE, self.state(keys))
+        self.take_step(keys)
+        self.follow_recreation(keys)
+
+    def state(self, keys: Keys) -> str:
         if self.settings.has_gate and (reason := gate.obstacle(keys, len(self.settings.members))):
-            state = status.BLOCKED + reason
-        elif self.fence.addresses and keys.leader and not gate.is_settled(keys):
-            state = f"fenced: {keys.leader} is not the primary yet"
-        self.status.set(state)
-        if self.voting.hand_over(keys, POLL_SECONDS):
-            self.woken.set()
+            return status.BLOCKED + reason
+        if self.fence.addresses and keys.leader and not gate.is_settled(keys):
+            return f"fenced: {keys.leader} is not the primary yet"
+        return ""
 
-    def read(self) -> Keys:
-        settings = self.settings
-        if not self.etcd.is_connected:  # to this host first, to the primary's last
-            order = {self.keys.leader_address: 2, settings.address: 0}
-            endpoints = sorted(settings.etcd_endpoints, key=lambda e: order.get(split(e)[0], 1))
-            self.etcd.connect(settings.patroni, endpoints[self.failed_connections % len(endpoints)])
-        keys = self.etcd.read(PULSE)
-        if keys[LOCK] != self.keys[LOCK]:
-            self.position = None
-        self.keys, self.failed_connections = keys, 0
-        return keys
-
-    def guard_promotion(self, keys: Keys) -> None:
-        """Take this member's steps of the gate."""
-        settings, postgres = self.settings, self.settings.postgres
-        may_lift = self.fence.addresses and (gate.is_settled(keys) or not keys.is_synchronous)
+    def take_step(self, keys: Keys) -> None:
+        """Take this member's step of the gate."""
+        name, postgres, fence = self.settings.name, self.settings.postgres, self.fence
+        may_lift = fence.addresses and (gate.is_settled(keys) or not keys.is_synchronous)
+        is_primary, may_lift = postgres.is_primary(), may_lift and keys.leader != name
         member = gate.Member(
-            settings.name, settings.members - {settings.address}, self.fence.addresses,
-            postgres.is_primary(), bool(may_lift) and postgres.sender() == keys.leader_address,
-            self.was_unfenced,
+            name, self.others, fence.addresses, is_primary,
+            postgres.timeline() if is_primary and gate.last_primary(keys).name != name else 0,
+            bool(may_lift) and postgres.query(SENDER) == keys.leader_address,
+            self.was_unfenced, fence.is_sound and not postgres.has_forgotten(),
         )  # fmt: skip
         step = gate.next_step(keys, member)
-        if step is gate.Step.STOP and postgres.stop() and self.stopped_for != keys[LOCK]:
-            self.stopped_for = keys[LOCK]  # on a disk that hangs, it takes long to end
-            print("stopped PostgreSQL: another member has replaced it as the primary")
+        if step is gate.Step.STOP:
+            # It may have passed the gate, and have been promoted, since these keys were read.
+            is_due = gate.next_step(self.dcs.current(self.settings), member) is step
+            if is_due and postgres.stop() and self.stopped_for != keys[LOCK]:
+                self.stopped_for = keys[LOCK]  # on a disk that hangs, it takes long to end
+                print("stopped PostgreSQL: another member has replaced it as the primary")
         elif step is gate.Step.RECORD:
-            self.etcd.commit(gate.record(settings.name, postgres.position()), keys)
+            history = list[gate.Position]()
+            with suppress(OSError):  # a record without a position is better than none
+                history = postgres.history()
+            self.dcs.commit(gate.record(keys, name, max(history, default=None)), keys)
         elif step is gate.Step.FENCE:
-            self.fence.set(gate.fence_of(keys, member))
+            fence.set(gate.fence_of(keys, member))
             self.woken.set()
-        elif step is gate.Step.REPORT and (position := postgres.position()):
-            self.etcd.commit(gate.report(keys, settings.name, position), keys)
+        elif step is gate.Step.REPORT and (position := gate.trusted(keys, postgres.history())):
+            self.dcs.commit(gate.report(keys, name, position), keys)
             self.was_unfenced = False
         elif step is gate.Step.LIFT:
-            self.fence.set(frozenset())
-        elif keys.leader == settings.name and not gate.is_settled(keys):
-            self.position = self.position or postgres.position()  # while Patroni gets ready
+            fence.set(frozenset())
+        elif keys.leader == name and not gate.is_settled(keys):  # while Patroni gets ready
+            self.candidate = self.candidate or candidate.observe(self.settings, keys)
+
+    def follow_recreation(self, keys: Keys) -> None:
+        """Let a re-created member report again when it has what the primary had after its start."""
+        own, postgres = keys.member(self.settings.name), self.settings.postgres
+        if not (
+            gate.is_settled(keys) and own.get("state") == "running" and postgres.has_forgotten()
+        ):
+            self.goal = 0
+            return
+        self.goal = self.goal or integer(keys.member(keys.leader).get("xlog_location"))
+        if 0 < self.goal <= integer(own.get("xlog_location")):
+            postgres.note_caught_up()
 
     def answer(self, keys: Keys, client: socket.socket, waited: float) -> None:
         """Give pre_promote its verdict, as soon as there is one."""
-        name, members = self.settings.name, len(self.settings.members)
-        verdict = gate.verdict(keys, name, self.position, members, waited)
-        if not verdict.passes and (verdict.passes is False or waited > POLL_SECONDS):
-            self.position = self.settings.postgres.position()  # it may have received more
-            verdict = gate.verdict(keys, name, self.position, members, waited)
-        is_late = verdict.passes is False or waited >= gate.REPORT_SECONDS
-        if not verdict.passes and is_late and keys.leader == name:
-            if pre_promote.is_accepted():
-                verdict = Verdict(True, f"a loss of commits was accepted, since {verdict.reason}")
-            elif gate.obstacle(keys, members) != verdict.reason:
-                self.etcd.commit(gate.refusal(verdict.reason), keys)
-        if verdict.passes is None:
-            return
-        if verdict.passes and not self.etcd.commit(gate.passage(keys, name), keys):
+        if select([client], [], [], 0)[0]:  # it has ended
+            self.waiting.pop(0)[1].close()
             self.woken.set()
-            return
-        self.waiting.pop(0)
-        with suppress(OSError), client:  # Patroni ends pre_promote when it loses the lock
-            outcome = pre_promote.PASSED if verdict.passes else pre_promote.REFUSED
-            client.sendall(f"{outcome}{verdict.reason}".encode())
-        if verdict.passes:
-            threading.Thread(target=self.settings.postgres.hurry_promotion, daemon=True).start()
+        elif answer := candidate.attempt(self.settings, self.dcs, keys, self.candidate, waited):
+            self.waiting.pop(0)
+            with suppress(OSError), client:  # Patroni ends pre_promote when it loses the lock
+                client.sendall(answer.encode())
+            if answer.startswith(pre_promote.PASSED):
+                Thread(target=self.settings.postgres.hurry_promotion, daemon=True).start()
 
 
-def _crash(failure: threading.ExceptHookArgs) -> None:
-    """End the service if one of its threads fails, so that systemd restarts it."""
-    traceback.print_exception(failure.exc_value)
-    os._exit(1)
-
-
-def main(arguments: list[str]) -> None:
-    threading.excepthook = _crash
+def main(is_early: bool, replaces_hanging: bool) -> None:
     signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     try:
-        Service(Path(arguments[0]), "early" in arguments, "replace" in arguments).run()
+        Service(is_early, replaces_hanging).run()
     finally:  # only the fence outlasts the service
         for table in (cancels.TABLE, probes.TABLE, selftest.TABLE):
-            nftables.load(table, "")
+            with suppress(OSError, RuntimeError):
+                nftables.load(table, "")

@@ -1,41 +1,64 @@
-"""What the service takes from Patroni's file. Deploys, rotations and upgrades change it."""
+"""The service's own file, which only deploys write. No edit of Patroni's file can stop the gate."""
 
+import json
+from ipaddress import IPv4Address
 from pathlib import Path
-from typing import Any
-
-import yaml
+from typing import Any, NamedTuple, get_origin
 
 from .postgres import Postgres
 
-PRE_PROMOTE = "/usr/local/bin/pgha-pre-promote"
+FILE, PRE_PROMOTE = "/etc/pgha/early-failover.json", "/usr/local/bin/pgha-pre-promote"
 
 
-class Settings:
-    def __init__(self, file: Path) -> None:
-        self._file, self._changed = file, file.stat().st_mtime_ns
-        self.patroni: dict[str, Any] = yaml.safe_load(file.read_text())
-        api, server = self.patroni["restapi"], self.patroni["postgresql"]
-        self.name: str = self.patroni["name"]
-        self.address, self.api_port = split(api["connect_address"])
-        self.members = frozenset[str](api["allowlist"]) - {"127.0.0.1"}
-        self.dedicated: list[str] = self.patroni.get("dedicated_replicas", [])
-        self.voting_replicas = len(self.members) - len(self.dedicated) - 1
-        self.etcd_endpoints: list[str] = self.patroni["etcd3"]["hosts"]
-        self.has_gate = server.get("pre_promote") == PRE_PROMOTE
-        _, port = split(server["connect_address"])
-        self.postgres = Postgres(server["bin_dir"], Path(server["data_dir"]), port)
-        self.ports, self.etcd_port = (self.api_port, port), split(self.etcd_endpoints[0])[1]
-        self.socket = f"{server['parameters']['unix_socket_directories']}/.s.PGSQL.{port}"
+class Settings(NamedTuple):
+    """The contents of FILE.
+
+    + members, proxies: the addresses of all members, and of the HAProxy hosts
+    + dedicated: the names of the replicas that are never promoted
+    + has_gate: Patroni calls PRE_PROMOTE
+    + dynamic: the dynamic configuration that applies until etcd has a valid one
+    + patroni: the part of Patroni's configuration that `Etcd.connect` needs
+    + remote_login: the environment with which psql logs in to another member
+    """
+
+    name: str
+    address: str
+    api_port: int
+    port: int
+    members: list[str]
+    proxies: list[str]
+    dedicated: list[str]
+    has_gate: bool
+    bin_dir: str
+    data_dir: str
+    socket_dir: str
+    dynamic: dict[str, Any]
+    patroni: dict[str, Any]
+    remote_login: dict[str, str]
 
     @property
-    def remote_login(self) -> dict[str, str]:
-        """Return the environment with which psql logs in to another member."""
-        login = self.patroni["postgresql"]["authentication"]["rewind"]
-        return {f"PG{name.replace('username', 'user').upper()}": login[name] for name in login}
+    def postgres(self) -> Postgres:
+        return Postgres(self.bin_dir, Path(self.data_dir), self.port)
 
-    def current(self) -> "Settings":
-        """Return these settings, or new ones if the file has changed."""
-        return self if self._file.stat().st_mtime_ns == self._changed else Settings(self._file)
+    @property
+    def etcd_endpoints(self) -> list[str]:
+        return [*self.patroni["etcd3"]["hosts"]]
+
+
+def load() -> Settings:
+    """Return the settings. Raises OSError or ValueError, whose text has no value of the file."""
+    try:
+        settings = Settings(**json.loads(Path(FILE).read_text()))
+        for value, kind in zip(settings, Settings.__annotations__.values(), strict=True):
+            if not isinstance(value, get_origin(kind) or kind):
+                raise TypeError
+        for address in (settings.address, *settings.members, *settings.proxies):
+            IPv4Address(address)
+        if settings.address in settings.members and split(settings.etcd_endpoints[0]):
+            return settings
+    except (TypeError, ValueError, LookupError):
+        pass
+    raise ValueError(f"{FILE} is not valid")
 
 
 def split(endpoint: str) -> tuple[str, int]:

@@ -9,6 +9,7 @@ A wrong vote can cause a needless failover, but cannot lose a commit: the gate p
 """
 
 import json
+from contextlib import suppress
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any, NamedTuple
@@ -90,14 +91,16 @@ def _obstacle(keys: Keys, name: str, is_on: bool) -> str:
         return "it is turned off"
     if keys.is_paused:
         return "Patroni is paused"
-    if keys.document(CONFIG).get("synchronous_mode") != "quorum" or keys.follows_other_site:
+    if not keys.waits_for_quorum:
         return "commits do not wait for a quorum"
     return "" if keys.sync_leader == keys.leader and name in keys.voters else "a replica is missing"
 
 
 def _replacements(keys: Keys, now: float) -> list[float]:
-    times: list[float] = json.loads(keys[REPLACEMENTS].value or "[]")
-    return [each for each in times if abs(now - each) < 60 * REPLACEMENT_MINUTES]
+    with suppress(ValueError, TypeError):
+        times: list[float] = json.loads(keys[REPLACEMENTS].value)
+        return [each for each in times if abs(now - each) < 60 * REPLACEMENT_MINUTES]
+    return []
 
 
 def is_lost(keys: Keys, voter: Voter) -> bool:
@@ -120,7 +123,7 @@ def next_step(keys: Keys, voter: Voter) -> Step:
         # Version 0.2.0 votes with the revision alone.
         is_standing = own or keys[VOTES + voter.name].value == str(keys[LOCK].revision)
         return Step.WITHDRAW if is_standing else Step.WAIT
-    if not own or bool(own["rank"]) != bool(voter.rank):
+    if not own or bool(own.get("rank")) != bool(voter.rank):
         return Step.VOTE
     # A replica that still reaches the primary confirms its commits, so writes have not stopped.
     if not all(_ballot(keys, name) for name in keys.voters):
@@ -131,7 +134,7 @@ def next_step(keys: Keys, voter: Voter) -> Step:
 
 def _ballot(keys: Keys, name: str) -> dict[str, Any]:
     """Return a member's vote against this revision of the lock, or {}."""
-    ballot = keys.document(VOTES + name) if keys[VOTES + name].value.startswith("{") else {}
+    ballot = keys.document(VOTES + name)
     return ballot if ballot.get("lock") == keys[LOCK].revision else {}
 
 

@@ -4,39 +4,61 @@ import time
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
-from threading import Thread
+from threading import Event
 
 from ..common.etcd import Etcd
 from ..common.keys import LOCK, Keys
 from . import patroni, probes, pulse, status, votes
 from .hangs import REPORTED_PART, Cause
 from .selftest import SelfTest
-from .settings import Settings
+from .settings import Settings, split
+
+WAIT_SECONDS = 0.5
 
 
 class Voting:
-    """Starts the threads that observe this member and the primary.
+    """Observes this member and the primary, and takes a step after each read of the gate.
 
-    + wake: lets the service take its next step at once
+    + wake: lets the gate read etcd at once
     """
 
     def __init__(
-        self, settings: Callable[[], Settings], etcd: Etcd, wake: Callable[[], object],
-        is_early: bool, replaces_hanging: bool,
+        self, settings: Callable[[], Settings], etcd: Etcd, shown: status.Status,
+        wake: Callable[[], object], is_early: bool, replaces_hanging: bool,
     ) -> None:  # fmt: skip
-        self._settings, self._etcd = settings, etcd
+        self._settings, self._etcd, self._status, self._wake = settings, etcd, shown, wake
         self._is_early, self._replaces_hanging = is_early, replaces_hanging
         self._keys, self._lock_since, self._beaten = Keys(), time.monotonic(), 0.0
-        self._prober = probes.Prober(*settings().ports, settings().etcd_port, wake)
-        self._own = SelfTest(lambda: (settings(), self._keys), replaces_hanging)
+        self._newest, self._is_new, self._read = Keys(), Event(), 0.0
+        etcd_port = split(settings().etcd_endpoints[0])[1]
+        self._prober = probes.Prober(settings().api_port, settings().port, etcd_port, wake)
+        self._own = SelfTest(lambda: (settings(), self._newest), shown, replaces_hanging)
         self._primary = pulse.Listener(settings)
-        for observer in (self._own, self._primary):
-            Thread(target=observer.run, daemon=True).start()
+
+    def start(self) -> None:
+        self._status.repeat(status.VOTES, self._follow_gate)
+        self._status.repeat("the probes", self._prober.step)
+        self._status.repeat("the self-test", self._own.step)
+        self._status.repeat("the test of the primary", self._primary.step)
+
+    def update(self, keys: Keys) -> None:
+        self._newest, self._read = keys, time.monotonic()
+        self._is_new.set()
 
     @property
     def is_in_doubt(self) -> bool:
         """Return whether the primary's host has stopped answering, but does not count as lost."""
-        return 0 < self._prober.unanswered < votes.PART_OF_TTL * self._keys.ttl
+        seconds = votes.PART_OF_TTL * self._keys.ttl
+        return 0 < self._prober.unanswered < seconds and time.monotonic() - self._read < seconds + 1
+
+    def _follow_gate(self) -> None:
+        self._status.set_hanging(self.hanging)
+        if self._is_new.wait(WAIT_SECONDS):
+            self._is_new.clear()
+            keys = self._newest
+            self._status.set(status.VOTES, self._step(keys))
+            if self._hand_over(keys, WAIT_SECONDS):
+                self._wake()
 
     @property
     def hanging(self) -> dict[str, Cause]:
@@ -46,7 +68,7 @@ class Voting:
         hangs = (of_primary | {self._settings().name: self._own.hang}).items()
         return {n: cause for n, h in hangs if (cause := h.cause_after(REPORTED_PART * keys.ttl))}
 
-    def step(self, keys: Keys) -> str:
+    def _step(self, keys: Keys) -> str:
         """Take a step, and return the state of the early failover."""
         voter, etcd = self._observe(keys), self._etcd
         step = votes.next_step(keys, voter)
@@ -70,7 +92,7 @@ class Voting:
             self._prober.give_up(self._primary.address)
         return self._state(keys, voter)
 
-    def hand_over(self, keys: Keys, seconds: float) -> bool:
+    def _hand_over(self, keys: Keys, seconds: float) -> bool:
         """During a switchover, wait for PostgreSQL to stop, and give the lock to the candidate.
 
         Patroni would release it two seconds later, and its replicas would wait for two more.
@@ -96,9 +118,10 @@ class Voting:
         self._prober.watch(keys.leader_address if is_watched else "", keys[LOCK].revision)
         self._primary.update(keys)
         voter = votes.Voter(
-            settings.name, settings.voting_replicas, time.monotonic() - self._lock_since,
-            self._prober.unreachable, self._is_early and settings.has_gate,
-            self._primary.hang, self._replaces_hanging and settings.has_gate, now=time.time(),
+            settings.name, len(settings.members) - len(settings.dedicated) - 1,
+            time.monotonic() - self._lock_since, self._prober.unreachable,
+            self._is_early and settings.has_gate, self._primary.hang,
+            self._replaces_hanging and settings.has_gate, now=time.time(),
         )  # fmt: skip
         is_voting = votes.is_lost(keys, voter) or votes.is_hanging(keys, voter)
         is_fit = is_voting and self._own.is_steady

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
 
-from ..common.etcd import Etcd, EtcdError
+from ..common.etcd import Etcd, EtcdError, context_of
 from ..common.keys import Keys
 
 T = TypeVar("T")
@@ -87,9 +87,9 @@ class Member:
             try:
                 if not self._etcd.is_connected:
                     os.seteuid(pwd.getpwnam("postgres").pw_uid)  # it controls the key's directory
-                    self._etcd.connect(patroni, endpoint)
+                    self._etcd.connect(patroni, endpoint, context_of(patroni))
                 return request(self._etcd)
-            except EtcdError as error:
+            except (EtcdError, OSError) as error:
                 problem = str(error)
             finally:
                 os.seteuid(0)

@@ -29,7 +29,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     postgresql.set_system_passwords(node=node, secrets=secrets)
     if node.cluster.other:
         site.install(node=node)
-    early_failover.install(node=node)
+    early_failover.install(node=node, secrets=secrets)
     members.configure(node=node, secrets=secrets)
     directories = node.cluster.postgresql.directories.values()
     selinux.label(node.platform, dict.fromkeys(directories, selinux.DATABASE))
@@ -40,7 +40,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     pgbouncer.grant_auth_query(node=node)
     failover_slots.configure(node=node)
     dynamic_config.wait_applied(node=node)
-    early_failover.start(node=node)
+    early_failover.start(node=node, secrets=secrets)
     site.start(node=node)  # it is removed only after Patroni has stopped calling it
     limits.exempt_roles(node=node)
     if is_first:

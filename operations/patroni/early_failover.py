@@ -3,18 +3,22 @@
 If commits do not wait for replicas, Patroni does not call it, and it only reports what hangs.
 """
 
+import json
 from pathlib import Path
+from typing import Any
 
 from agents import early_failover
-from agents.early_failover import fence, status
-from agents.early_failover.settings import PRE_PROMOTE
+from agents.early_failover import fence, settings, status
+from agents.early_failover.settings import PRE_PROMOTE, Settings
 from facts.gate import GateState
 from operations import Commands, operation, run
 from operations.patroni import site
 from operations.util import files, programs, services, textfiles
 from operations.util.files import File
 from operations.util.reading import read_if_up
-from pgha.cluster import Node
+from pgha.cluster import SOCKET_DIR, Node
+from pgha.secrets import Secrets
+from pgha.tls import CA_FILE, ServiceIdentity
 
 UNIT = status.UNIT
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
@@ -22,24 +26,25 @@ PROGRAM = "/usr/local/bin/pgha-early-failover"
 RELEASED, STATE = "/usr/local/lib/pgha-early-failover", str(Path(fence.FILE).parent)
 RUNTIME = str(Path(status.METRICS).parent)
 BLOCKED_HINT = 'Bring that member back, or see "No member is promoted" in docs/failover.md.'
+FAILING_HINT = 'Run `pgha deploy`. If that lasts, see "The gate is failing" in docs/failover.md.'
 
 
 @operation("Install the gate for promotions")
-def install(node: Node) -> Commands:
+def install(node: Node, secrets: Secrets) -> Commands:
     """Write the service, and run it beside a running Patroni. Otherwise, it starts with Patroni.
 
     Call this before Patroni's configuration names the gate: a candidate needs the service on the
     other members, too.
     """
     if files.is_active(files.read([], ["patroni.service"]), "patroni.service"):
-        yield from _apply(node)
+        yield from _apply(node, secrets)
     else:
-        yield from files.update(_desired_files(node), "already installed")
+        yield from files.update(_desired_files(node, secrets), "already installed")
 
 
 @operation("Start the gate for promotions")
-def start(node: Node) -> Commands:
-    yield from _apply(node)
+def start(node: Node, secrets: Secrets) -> Commands:
+    yield from _apply(node, secrets)
 
 
 @operation("Export the state of the gate")
@@ -54,23 +59,56 @@ def obstacle(node: Node) -> str:
     return next((gate.obstacle for gate in gates if gate and gate.obstacle), "")
 
 
-def _apply(node: Node) -> Commands:
-    desired, then = _desired_files(node), programs.remove_others(early_failover, RELEASED)
-    yield from services.apply(UNIT, desired, [file.path for file in desired], then=then)
+def etcd_access(node: Node, secrets: Secrets) -> dict[str, Any]:
+    """Return the part of Patroni's configuration with which an agent connects to etcd."""
+    cluster, identity = node.cluster, ServiceIdentity("postgres", node.name)
+    etcd = {
+        "hosts": cluster.etcd_endpoints.replace("https://", "").split(","),
+        "cacert": CA_FILE, "cert": identity.certificate, "key": identity.key,
+        "username": secrets.etcd_patroni_user, "password": secrets.etcd_patroni,
+    }  # fmt: skip
+    return {"namespace": cluster.patroni.namespace, "scope": cluster.general.name, "etcd3": etcd}
 
 
-def _desired_files(node: Node) -> list[File]:
+def _apply(node: Node, secrets: Secrets) -> Commands:
+    """Write the files. The running service reads its settings again by itself."""
+    desired = _desired_files(node, secrets)
+    restart_for = [file.path for file in desired if file.path != settings.FILE]
+    then = programs.remove_others(early_failover, RELEASED)
+    yield from services.apply(UNIT, desired, restart_for, reload="true", then=then)
+
+
+def _settings(node: Node, secrets: Secrets) -> Settings:
+    cluster, verification = node.cluster, node.cluster.server_verification
+    return Settings(
+        node.name, node.host.address, cluster.patroni.rest_port, cluster.postgresql.port,
+        members=[member.address for member in cluster.postgres_members],
+        proxies=[proxy.address for proxy in cluster.haproxy_hosts],
+        dedicated=[member.name for member in cluster.postgres_members if member.is_dedicated],
+        has_gate=cluster.has_gate, bin_dir=node.platform.postgresql_bin,
+        data_dir=cluster.postgresql.data_dir, socket_dir=SOCKET_DIR,
+        dynamic={"ttl": cluster.patroni.ttl, "synchronous_mode": cluster.has_gate and "quorum"},
+        patroni=etcd_access(node, secrets),
+        remote_login={
+            "PGUSER": "rewind_user", "PGPASSWORD": secrets.rewind,
+            "PGSSLMODE": verification.mode, "PGSSLROOTCERT": verification.ca_file,
+        },
+    )  # fmt: skip
+
+
+def _desired_files(node: Node, secrets: Secrets) -> list[File]:
+    content = json.dumps(_settings(node, secrets)._asdict(), indent=2)
     unit = files.render(
         "patroni/pgha-early-failover.service.j2",
         program=PROGRAM,
-        patroni_config=node.platform.patroni_config,
         is_early=node.cluster.general.early_failover,
         replaces_hanging=node.cluster.general.replace_hanging,
     )
     site_guard = site.pre_promote(node.cluster)
     script = files.render("patroni/pgha-pre-promote.j2", program=PROGRAM, site_guard=site_guard)
     return [
-        *programs.of(early_failover, PROGRAM, has_yaml=True),
+        File(settings.FILE, f"{content}\n", "root", "postgres", "640"),
+        *programs.of(early_failover, PROGRAM),
         File(PRE_PROMOTE, script, mode="755"),
         File(UNIT_FILE, unit),
     ]

@@ -9,8 +9,10 @@ One commit is enough, since it can be written at any time. The old primary must 
 unless each promoted member has it. So no commit is lost, and there are no two histories with
 acknowledged commits.
 
-It makes one assumption about time. A frozen primary that takes the lock again, although another
-member has passed the gate, is stopped by its service before it acknowledges a commit.
+It makes one assumption about time. A frozen primary that renews the lock, although another member
+has passed the gate, is stopped by its service before it acknowledges a commit.
+
+Verdicts, passages and that stop are decided by the functions of the service itself.
 """
 
 import json
@@ -18,9 +20,10 @@ from collections import deque
 from collections.abc import Iterator
 from enum import StrEnum
 from functools import cache
+from itertools import combinations
 from typing import NamedTuple
 
-from agents.common.keys import PRIMARY, SYNC, Key, Keys
+from agents.common.keys import CONFIG, LOCK, MEMBERS, PRIMARY, SYNC, Key, Keys
 from agents.early_failover import gate
 from agents.early_failover.gate import Position
 
@@ -33,7 +36,8 @@ class Hazard(StrEnum):
     NO_ETCD = "a replica without etcd answers the election, and keeps streaming"
     DROPPED_VOTER = "the primary removes a replica from /sync that has confirmed a commit"
     LATE_WRITE = "the primary freezes before it writes /sync, and continues without the lock"
-    RETURN = "the primary takes the lock again before its successor has published a timeline"
+    RETURN = "the primary renews a lock that is free, without an election"
+    RECREATION = "a replica is re-created from a backup, and forgets what it has confirmed"
 
 
 class Rule(StrEnum):
@@ -50,16 +54,20 @@ class Rule(StrEnum):
     COMPARE_SYNC = "the passage fails if /sync has changed since the verdict"
     REWRITE_SYNC = "the passage writes /sync again"
     STOP_OVERTAKEN = "a primary is stopped when another member has passed"
+    CATCH_UP_FIRST = "a re-created replica reports only when it has caught up"
 
 
 class Replica(NamedTuple):
-    has_commit: bool = False  # and has confirmed it; the primary can count that at any later time
+    has_commit: bool = False
+    has_confirmed: bool = False  # the primary can count that at any later time
+    has_forgotten: bool = False
     is_voter: bool = True
     follows_old: bool = True  # by primary_conninfo
     has_crashed: bool = False
     is_fenced: bool = False
     report: int = -1  # 1 with the commit, 0 without
-    role: str = ""  # "candidate", or "promoted"
+    role: str = ""  # "candidate", "passed" or "promoted"
+    is_recorded: bool = False  # it has passed last
     is_dedicated: bool = False  # it wins no election, and is a voter only until Patroni removes it
 
 
@@ -79,6 +87,7 @@ class State(NamedTuple):
     lock: str = "old"  # "old", "free", "candidate" or "new"
     has_verdict: bool = False  # the passage is on its way to etcd
     is_acknowledged: bool = False
+    passage: int = -1  # the position in the record of the member that has passed last
 
     @property
     def promoted(self) -> list[Replica]:
@@ -111,6 +120,11 @@ class Model(NamedTuple):
     dedicated: int = 0  # how many of the replicas have just become dedicated ones
     counts_dedicated: bool = True  # as members, at the gate
 
+    @property
+    def is_small(self) -> bool:
+        """Return whether all steps are taken. With five members, that would take minutes."""
+        return self.replicas < 3
+
     def quorum(self, state: State) -> int:
         """Return how many voters may lack a commit, as in /sync."""
         return max(0, sum(replica.is_voter for replica in state.replicas) - self.confirmations)
@@ -120,7 +134,10 @@ class Model(NamedTuple):
         if state.lock != "free":
             yield "the lock expires, or is released", self.with_lock(state, "free")
         for number, replica in enumerate(state.replicas):
-            if replica.role != "promoted":
+            if replica.role == "passed":
+                changed = state.with_replica(number, role="promoted")
+                yield f"replica {number + 1} is promoted", changed
+            elif replica.role != "promoted":
                 yield from self.patroni(state, number)
                 yield from self.service(state, number) if self.rules else ()
 
@@ -129,7 +146,8 @@ class Model(NamedTuple):
         keeps_reports = Rule.FOR_ONE_LOCK not in self.rules
         replicas = tuple(
             each._replace(
-                role=each.role.replace("candidate", ""), report=each.report if keeps_reports else -1
+                role="promoted" if each.role == "promoted" else "",
+                report=each.report if keeps_reports else -1,
             )
             for each in state.replicas
         )
@@ -146,7 +164,7 @@ class Model(NamedTuple):
             return
         yield "the old primary stops", state.with_old(is_running=False, has_read=False)
         yield "the old primary writes the commit", state.with_old(has_commit=True)
-        confirmed = sum(each.has_commit for each in voters)
+        confirmed = sum(each.has_confirmed for each in voters)
         if old.has_commit and (confirmed >= self.confirmations or not voters):
             yield "the old primary acknowledges the commit", state._replace(is_acknowledged=True)
         if state.lock == "old":
@@ -154,13 +172,18 @@ class Model(NamedTuple):
             yield "the old primary records its position", state.with_old(record=old.has_commit)
         if old.has_read and (state.lock == "old" or Hazard.LATE_WRITE in self.hazards):
             yield from self.writes_of_sync(state)
-        may_return = Hazard.RETURN in self.hazards and Rule.STOP_OVERTAKEN not in self.rules
-        if state.lock == "free" and (may_return or not state.promoted):
-            yield "the old primary takes the lock again", self.with_lock(state, "old")
+        has_successor = state.promoted or any(each.is_recorded for each in state.replicas)
+        may_return = Hazard.RETURN in self.hazards and self.is_small
+        if state.lock == "free" and (may_return or not has_successor):
+            changed = self.with_lock(state, "old")
+            if Rule.STOP_OVERTAKEN in self.rules and must_stop(self.etcd(changed, "old")):
+                changed = changed.with_old(is_running=False, has_read=False)
+            yield "the old primary renews the lock", changed
 
     def writes_of_sync(self, state: State) -> Steps:
         has_verdict = state.has_verdict and Rule.COMPARE_SYNC not in self.rules
-        state = state._replace(has_verdict=has_verdict).with_old(has_read=False, record=-1)
+        state = state._replace(has_verdict=has_verdict, passage=-1)
+        state = state.with_old(has_read=False, record=-1)
         alone = tuple(each._replace(is_voter=False) for each in state.replicas)
         yield "the old primary removes all voters from /sync", state._replace(replicas=alone)
         if Hazard.DROPPED_VOTER in self.hazards and self.quorum(state):
@@ -171,10 +194,16 @@ class Model(NamedTuple):
     def patroni(self, state: State, number: int) -> Steps:
         replica, name, old = state.replicas[number], f"replica {number + 1}", state.old
         if old.is_running and old.has_commit and replica.follows_old and not replica.is_fenced:
-            yield f"{name} confirms the commit", state.with_replica(number, has_commit=True)
+            yield f"{name} confirms the commit", state.with_replica(
+                number, has_commit=True, has_confirmed=True, has_forgotten=False
+            )  # fmt: skip
+        may_forget = Hazard.RECREATION in self.hazards and self.is_small and not replica.role
+        if may_forget and replica.has_commit and state.lock == "old":
+            changed = state.with_replica(number, has_commit=False, has_forgotten=True)
+            yield f"{name} is re-created", changed
         # The gate relies on neither of the next two steps. They are left out where they cannot
-        # cause a loss, or five members would take minutes to explore.
-        if not self.rules or (state.lock == "new" and self.replicas < 3):
+        # cause a loss.
+        if not self.rules or (state.lock in ("old", "new") and self.is_small):
             changed = state.with_replica(number, follows_old=state.lock == "old")
             yield f"{name} follows the member that holds the lock, if any", changed
         if Hazard.CRASH in self.hazards and Rule.FROM_DISK not in self.rules:
@@ -200,9 +229,13 @@ class Model(NamedTuple):
             yield from self.candidate(state, number)
         elif state.lock == "candidate":
             yield f"{name} fences itself", state.with_replica(number, is_fenced=True)
-            if replica.is_fenced or Rule.FENCE_FIRST not in rules:
-                position = replica.has_commit and not replica.has_crashed
+            position = replica.has_commit and not replica.has_crashed
+            may_report = self.remembers(replica)
+            if may_report and (replica.is_fenced or Rule.FENCE_FIRST not in rules):
                 yield f"{name} reports", state.with_replica(number, report=position)
+            if may_report and self.is_small:
+                changed = state.with_replica(number, follows_old=False, report=position)
+                yield f"{name} has no service, and streams from the candidate", changed
         lifted = state.with_replica(number, is_fenced=False)
         if state.lock == "old":
             yield f"{name} lets its fence pass the old primary", lifted
@@ -211,66 +244,148 @@ class Model(NamedTuple):
         if Rule.FENCE_PERSISTS not in rules:
             yield f"{name} reboots", lifted
 
+    def remembers(self, replica: Replica) -> bool:
+        return not replica.has_forgotten or Rule.CATCH_UP_FIRST not in self.rules
+
     def candidate(self, state: State, number: int) -> Steps:
         name, position = f"replica {number + 1}", state.replicas[number].has_commit
-        reports = {"old": state.old.report} | {
-            str(n): position if n == number else each.report
-            for n, each in enumerate(state.replicas)
-            if self.counts_dedicated or not each.is_dedicated
-        }
-        if has_all_commits(
-            covered=tuple(member for member in reports if 0 <= reports[member] <= position),
-            position=position,
-            voters=",".join(str(n) for n, each in enumerate(state.replicas) if each.is_voter),
-            quorum=self.quorum(state) if Rule.QUORUM in self.rules else 0,
-            record=state.old.record,
-            members=len(reports) if Rule.EARLIER in self.rules else 0,
-        ):
+        reports = {str(n): each.report for n, each in enumerate(state.replicas)}
+        if self.passes(state, number, {"old": state.old.report, **reports}):
             yield f"{name} finds that it has all commits", state._replace(has_verdict=True)
         if state.has_verdict:
-            changed = self.with_lock(state, "new").with_replica(number, role="promoted")
+            passage = position_of_passage(self.etcd(state, str(number)), position)
+            unrecorded = tuple(each._replace(is_recorded=False) for each in state.replicas)
+            changed = self.with_lock(state._replace(replicas=unrecorded, passage=passage), "new")
+            changed = changed.with_replica(
+                number, role="passed" if self.is_small else "promoted", is_recorded=True
+            )
             if Rule.REWRITE_SYNC in self.rules:
-                changed = changed.with_old(has_read=False, record=-1)
+                changed = changed.with_old(has_read=False)
             yield f"{name} passes the gate", changed
+
+    def passes(self, state: State, number: int, reports: dict[str, int]) -> bool:
+        own = state.replicas[number]
+        ignored = [
+            str(n)
+            for n, each in enumerate(state.replicas)
+            if each.is_dedicated and not self.counts_dedicated
+        ]
+        return passes(
+            self.etcd(state, str(number)),
+            tuple((name, at) for name, at in reports.items() if at >= 0 and name not in ignored),
+            own.has_commit,
+            self.replicas + 1 - len(ignored) if Rule.EARLIER in self.rules else 0,
+            not self.remembers(own),
+        )
+
+    def etcd(self, state: State, leader: str) -> "Etcd":
+        passed = [str(n) for n, each in enumerate(state.replicas) if each.is_recorded]
+        return Etcd(
+            leader,
+            voters=",".join(str(n) for n, each in enumerate(state.replicas) if each.is_voter),
+            quorum=self.quorum(state) if Rule.QUORUM in self.rules else 0,
+            recorded=passed[0] if passed else "old",
+            position=state.passage if passed else state.old.record,
+        )
+
+    def stuck_survivors(self, state: State) -> tuple[int, ...]:
+        """Return replicas that could show that they have all commits, but of which none passes.
+
+        All other members are lost. The proof needs enough voters, and either all replicas, or the
+        position that the old primary has recorded after its last change of /sync.
+        """
+        numbers = [n for n, each in enumerate(state.replicas) if not each.has_forgotten]
+        for count in range(1, len(numbers) + 1):
+            for survivors in combinations(numbers, count):
+                reports = {str(n): int(state.replicas[n].has_commit) for n in survivors}
+                has_quorum = sum(state.replicas[n].is_voter for n in survivors) > self.quorum(state)
+                has_earlier = 0 <= state.old.record <= max(reports.values())
+                can_show = has_quorum and (has_earlier or count == self.replicas)
+                if can_show and not any(self.passes(state, n, reports) for n in survivors):
+                    return survivors
+        return ()
+
+
+class Etcd(NamedTuple):
+    """What is in etcd. `position` is that of the record, or -1 if /sync is newer."""
+
+    leader: str
+    voters: str
+    quorum: int
+    recorded: str
+    position: int
+
+    def keys(self, reports: tuple[tuple[str, int], ...] = ()) -> Keys:
+        is_old = self.recorded == "old"
+        record = {"name": self.recorded, "position": [1, max(self.position, 0)]}
+        values = {
+            CONFIG: ({"synchronous_mode": "quorum"}, 1),
+            MEMBERS + self.leader: ({"conn_url": "postgres://leader"}, 1),
+            SYNC: ({"leader": "old", "sync_standby": self.voters, "quorum": self.quorum}, 2),
+            PRIMARY: (
+                record if is_old else record | {"timeline": 2, "promoted": False},
+                1 if self.position < 0 else 3,
+            ),
+            **{gate.REPORTS + name: ({"lock": 4, "position": [1, at]}, 5) for name, at in reports},
+        }
+        keys = {
+            name: Key(json.dumps(value), revision) for name, (value, revision) in values.items()
+        }
+        return Keys({**keys, LOCK: Key(self.leader, 4)})
 
 
 @cache
-def has_all_commits(
-    covered: tuple[str, ...], position: int, voters: str, quorum: int, record: int, members: int
+def passes(
+    etcd: Etcd, reports: tuple[tuple[str, int], ...], position: int, members: int, forgot: bool
 ) -> bool:
-    """Return what the service itself decides."""
-    sync = {"leader": "old", "sync_standby": voters, "quorum": quorum}
-    primary = {"name": "old", "position": [1, record]}
-    keys = {
-        SYNC: Key(json.dumps(sync), revision=2),
-        PRIMARY: Key(json.dumps(primary), revision=1 if record < 0 else 3),
-    }
-    return gate.has_all_commits(Keys(keys), covered, Position(1, position), members)
+    candidate = gate.Candidate(etcd.leader, Position(1, position), members, has_forgotten=forgot)
+    return bool(gate.verdict(etcd.keys(reports), candidate).passes)
+
+
+@cache
+def position_of_passage(etcd: Etcd, position: int) -> int:
+    passage = gate.passage(etcd.keys(), etcd.leader, Position(1, position))
+    return int(json.loads(passage.changes[PRIMARY] or "")["position"][1])
+
+
+@cache
+def must_stop(etcd: Etcd) -> bool:
+    member = gate.Member("old", frozenset(), is_primary=True, timeline=1)
+    return gate.next_step(etcd.keys(), member) is gate.Step.STOP
 
 
 class Result(NamedTuple):
     """What the exploration has found.
 
     + counterexample: the shortest way to a lost commit; [] if there is none
+    + outage: the same to a state in which the gate refuses survivors that have a proof
     """
 
     states: int
     can_fail_over: bool
     counterexample: list[str]
+    outage: list[str]
 
 
 def explore(model: Model) -> Result:
     """Visit every reachable state. Those that differ only in the order of replicas count as one."""
     start = State(tuple(Replica(is_dedicated=n < model.dedicated) for n in range(model.replicas)))
     seen, queue, can_fail_over = {start}, deque([(start, tuple[str, ...]())]), False
+    outage: list[str] = []
     while queue:
         state, path = queue.popleft()
         can_fail_over |= bool(state.promoted) and state.is_acknowledged
         if state.has_lost_commit:
-            return Result(len(seen), can_fail_over, list(path))
+            return Result(len(seen), can_fail_over, list(path), outage)
+        # The lock can become free in each state, which changes nothing that a proof depends on.
+        is_open = model.rules and state.lock == "free" and not (state.promoted or outage)
+        if is_open and (stuck := model.stuck_survivors(state)):
+            outage = [*path, f"only the replicas {[number + 1 for number in stuck]} survive"]
         for step, successor in model.steps(state):
+            if successor == state:
+                continue
             key = successor._replace(replicas=tuple(sorted(successor.replicas)))
             if key not in seen:
                 seen.add(key)
                 queue.append((successor, (*path, step)))
-    return Result(len(seen), can_fail_over, [])
+    return Result(len(seen), can_fail_over, [], outage)

@@ -25,9 +25,9 @@ from agents.common.keys import (
 )
 from agents.early_failover import cancels, gate, probes, pulse, selftest, status, votes
 from agents.early_failover.gate import (
-    PASSED,
     REFUSAL,
     REPORTS,
+    Candidate,
     Member,
     Position,
     Step,
@@ -269,10 +269,17 @@ def test_a_pulse_counts_only_if_it_is_recent_and_from_the_primary(monkeypatch):
 
 REPLICA = Member("node3", frozenset({NODE1, NODE2}))
 FENCED = replace(REPLICA, fence=frozenset({NODE1}))
-OLD = Member("node1", frozenset({NODE2, NODE3}), is_primary=True)
+OLD = Member("node1", frozenset({NODE2, NODE3}), is_primary=True, timeline=1)
 ELECTED, PAUSED = keys("node2"), QUORUM | {"pause": True}
-HAS_PASSED = after(ELECTED, gate.passage(ELECTED, "node2"))
-PROMOTED = after(HAS_PASSED, gate.record("node2", Position(2, 200)))
+HAS_PASSED = after(ELECTED, gate.passage(ELECTED, "node2", Position(1, 150)))
+PROMOTED = after(HAS_PASSED, gate.record(HAS_PASSED, "node2", Position(2, 200)))
+RETURNED = after(
+    PROMOTED,
+    {
+        LOCK: "node1",
+        "members/node1": json.dumps(keys().member("node1") | {"role": "primary", "timeline": 1}),
+    },
+)
 FOLLOWING = keys("node2", QUORUM | {"standby_cluster": {"host": "a"}})
 
 
@@ -290,7 +297,10 @@ FOLLOWING = keys("node2", QUORUM | {"standby_cluster": {"host": "a"}})
         (reported(ELECTED, node3=100), replace(FENCED, follows_leader=True), Step.WAIT),
         (reported(ELECTED, node3=100), replace(FENCED, was_unfenced=True), Step.REPORT),
         (after(reported(ELECTED, node3=100), {LOCK: "node2"}), FENCED, Step.REPORT),
-        (reported(HAS_PASSED, node3=100), replace(FENCED, follows_leader=True), Step.WAIT),
+        (ELECTED, replace(FENCED, may_report=False), Step.WAIT),
+        (HAS_PASSED, FENCED, Step.WAIT),
+        (HAS_PASSED, replace(FENCED, follows_leader=True), Step.LIFT),
+        (HAS_PASSED, Member("node2", frozenset(), is_primary=True), Step.RECORD),
         (PROMOTED, FENCED, Step.WAIT),
         (PROMOTED, replace(FENCED, follows_leader=True), Step.LIFT),
         # The old primary has its lock back, so the fence must let it pass.
@@ -298,12 +308,24 @@ FOLLOWING = keys("node2", QUORUM | {"standby_cluster": {"host": "a"}})
         (keys("node3"), FENCED, Step.WAIT),
         (keys("node3"), replace(FENCED, is_primary=True), Step.RECORD),
         (keys("node3", FOLLOWING.document(CONFIG)), FENCED, Step.RECORD),
-        (after(keys("node3"), gate.record("node3", None)), FENCED, Step.LIFT),
+        (after(keys("node3"), gate.record(keys("node3"), "node3", None)), FENCED, Step.LIFT),
         (keys(), OLD, Step.WAIT),
         (after(keys(), {SYNC: json.dumps(VOTERS)}), OLD, Step.RECORD),
         (keys(""), OLD, Step.WAIT),
         (ELECTED, OLD, Step.STOP),
         (after(HAS_PASSED, {LOCK: "node1"}), OLD, Step.STOP),
+        (after(PROMOTED, {LOCK: "node1"}), OLD, Step.STOP),
+        (after(PROMOTED, {LOCK: None}), OLD, Step.STOP),
+        (after(PROMOTED, {LOCK: "node1", CONFIG: json.dumps(PAUSED)}), OLD, Step.STOP),
+        (
+            after(ELECTED, {gate.RELEASED_PASSAGE: '{"name": "node2"}', LOCK: "node1"}),
+            OLD,
+            Step.STOP,
+        ),
+        # A person has promoted it in a pause.
+        (after(PROMOTED, {LOCK: "node1"}), replace(OLD, timeline=3), Step.RECORD),
+        # A restore or an upgrade has deleted /sync, and Patroni has created it again.
+        (Keys({**RETURNED.by_name, SYNC: Key(json.dumps(VOTERS), 99, 0, 99)}), OLD, Step.RECORD),
         (keys("node2", PAUSED), replace(OLD, fence=frozenset({NODE3})), Step.WAIT),
         (ELECTED, replace(OLD, fence=frozenset({NODE3}), is_primary=False), Step.REPORT),
     ],
@@ -339,33 +361,109 @@ ONE_VOTER, ALONE = {"sync_standby": "node2", "quorum": 0}, {"sync_standby": None
         (reported(with_sync(**ALONE), node3=150), 150, 0, None, "may be only on node1"),
         (reported(with_sync(**ALONE), node1=150), 150, 0, True, "node1, node2"),
         (keys("node2", sync={}), 0, 0, True, "commits have not waited for replicas"),
+        (HAS_PASSED, 150, 0, True, "node2 has all WAL of node2"),
         (PROMOTED, 0, 0, True, "has been the primary since it took the leader lock"),
-        (ELECTED, 0, 0, False, "could not read the end of the WAL on node2"),
+        (ELECTED, 0, 2, False, "could not read the end of the WAL on node2"),
         (keys("node3"), 150, 0, False, "node2 does not hold the leader lock"),
     ],
 )
 def test_verdict(state, lsn, waited, passes, reason):
-    verdict = gate.verdict(state, "node2", Position(1, lsn) if lsn else None, 3, waited)
+    verdict = gate.verdict(state, Candidate("node2", Position(1, lsn) if lsn else None, 3, waited))
     assert (verdict.passes, reason in verdict.reason) == (passes, True), verdict
 
 
 def test_a_later_timeline_is_ahead_of_more_wal_on_an_earlier_one():
     state = after(ELECTED, gate.report(ELECTED, "node3", Position(2, 120)))
-    assert gate.verdict(state, "node2", Position(1, 150), 3, 0).passes is False
+    assert not passes(state)
+
+
+def passes(state, name="node2", position=(1, 150), members=3, **more):
+    return gate.verdict(state, Candidate(name, Position(*position), members, **more)).passes
 
 
 def test_the_last_primary_needs_no_other_member_unless_one_has_passed():
-    def passes(state):
-        return gate.verdict(after(state, {LOCK: "node1"}), "node1", Position(1, 100), 3, 0).passes
+    assert passes(after(ELECTED, {LOCK: "node1"}), "node1")
+    assert not passes(after(HAS_PASSED, {LOCK: "node1"}), "node1")
 
-    assert (passes(ELECTED), passes(HAS_PASSED)) == (True, None)
+
+@pytest.mark.parametrize("members", [2, 3])
+@pytest.mark.parametrize("sync", [None, VOTERS | ALONE, VOTERS | {"sync_standby": "node3"}])
+@pytest.mark.parametrize("third", [None, (1, 100), (2, 200)])
+@pytest.mark.parametrize("name", ["node1", "node3"])
+def test_no_write_of_an_overtaken_primary_hides_the_commits_of_its_successor(
+    members, sync, third, name
+):
+    """node2 has committed alone. node1 has woken up, and may have written /sync before its stop."""
+    state = after(PROMOTED, {SYNC: json.dumps({"leader": "node2"})})
+    state = after(state, gate.record(state, "node2", Position(2, 300)))
+    state = after(state, {SYNC: json.dumps(sync)} if sync else {}, {LOCK: name})
+    state = reported(state, node1=500)
+    if third:
+        state = after(state, gate.report(state, "node3", Position(*third)))
+    position = third if name == "node3" and third else (1, 500)
+    assert not passes(state, name, position, members)
+
+
+def test_members_fence_themselves_from_an_overtaken_primary_that_has_the_lock():
+    assert gate.fence_of(RETURNED, REPLICA) == {NODE1, NODE2}
+
+
+def test_the_record_never_goes_back_to_an_earlier_timeline():
+    state = after(RETURNED, gate.passage(RETURNED, "node1", Position(0, 1)))
+    state = after(state, gate.record(state, "node1", Position(1, 100)))
+    assert gate.last_primary(state).timeline == 2
+
+
+def test_a_passage_without_a_promotion_does_not_block_the_next_candidate():
+    """Of five members, the primary and another one are lost."""
+    sync = {"leader": "node1", "sync_standby": "node2,node3,node4,node5", "quorum": 2}
+    state = keys("node2", sync=sync)
+    state = after(state, gate.passage(state, "node2", Position(1, 160)), {LOCK: "node3"})
+    assert passes(reported(state, node4=150, node5=150), "node3", members=5)
+
+
+def test_a_timeline_that_was_begun_by_hand_counts_up_to_its_fork():
+    history = [Position(1, 100), Position(2, 900)]
+    assert gate.trusted(ELECTED, history) == (1, 100)
+    assert gate.trusted(HAS_PASSED, history) == gate.trusted(PROMOTED, history) == (2, 900)
+
+
+def test_a_record_from_before_the_first_wal_of_a_new_timeline_distrusts_no_timeline():
+    state = after(HAS_PASSED, gate.record(HAS_PASSED, "node2", Position(1, 150)))
+    state = after(state, {SYNC: json.dumps(VOTERS | {"leader": "node2"})})
+    assert gate.trusted(state, [Position(1, 150), Position(3, 900)]) == (3, 900)
+
+
+def test_a_member_that_has_lost_its_data_does_not_count():
+    assert passes(reported(ELECTED, node3=150))
+    assert not passes(reported(ELECTED, node3=150), has_forgotten=True)
+    assert not passes(reported(keys("node2", sync=VOTERS | ALONE), node1=99))
+
+
+def test_a_member_that_streams_from_the_candidate_needs_no_report():
+    assert passes(ELECTED, followers={"node3": Position(1, 150)})
+    assert not passes(ELECTED, followers={"node3": Position(1, 151)})
 
 
 def test_a_passage_depends_on_sync_and_changes_it():
-    passage = gate.passage(ELECTED, "node2")
-    assert SYNC in passage.unchanged
-    assert HAS_PASSED[SYNC].revision == HAS_PASSED[PASSED].revision
+    assert SYNC in gate.passage(ELECTED, "node2", None).unchanged
+    assert HAS_PASSED[SYNC].revision == HAS_PASSED[PRIMARY].revision
     assert HAS_PASSED[SYNC].value == ELECTED[SYNC].value
+
+
+@pytest.mark.parametrize(
+    ("config", "ttl", "is_paused", "is_synchronous"),
+    [
+        ({"ttl": "30s", "synchronous_mode": "Quorum", "pause": "off"}, 45, False, True),
+        ({"ttl": "25", "synchronous_mode": "false", "pause": "yes"}, 25, True, False),
+        ({"ttl": 5, "synchronous_mode": "on", "standby_cluster": {"slot": "a"}}, 20, False, True),
+        ({"synchronous_mode": True, "standby_cluster": {"host": "a"}}, 30, False, False),
+        ([], 45, False, True),
+    ],
+)
+def test_patronis_values_are_read_as_patroni_reads_them(config, ttl, is_paused, is_synchronous):
+    state = replace(keys(config=config), last_valid=QUORUM | {"ttl": 45})
+    assert (state.ttl, state.is_paused, state.is_synchronous) == (ttl, is_paused, is_synchronous)
 
 
 @pytest.mark.parametrize(
@@ -376,7 +474,7 @@ def test_a_passage_depends_on_sync_and_changes_it():
         (keys("", running=(2,)), "the last commit may be only on node1 and node3"),
         (keys("", sync=VOTERS | ALONE, running=(2, 3)), "the last commit may be only on node1"),
         (after(keys(""), {REFUSAL: "because"}), "because"),
-        (after(ELECTED, {REFUSAL: "because"}, gate.passage(ELECTED, "node2")), ""),
+        (after(ELECTED, {REFUSAL: "because"}, gate.passage(ELECTED, "node2", None)), ""),
         (after(keys(), {REFUSAL: "because"}), ""),
     ],
 )
@@ -390,10 +488,23 @@ def test_reports_of_removed_members_and_earlier_locks_do_not_count():
 
 
 def test_metrics_have_the_reason_only_while_no_member_is_promoted():
-    assert 'pgha_gate_blocked{reason="a \\"b\\""} 1\n' in status.metrics(
-        f'{status.BLOCKED}a "b"', 7
-    )
-    assert status.metrics("on: watching node1", 7).endswith("gauge\n")
+    shown = status.Status()
+    shown.set(status.GATE, f'{status.BLOCKED}a "b"')
+    assert 'pgha_gate_blocked{reason="a \\"b\\""} 1\n' in shown.metrics(7)
+    shown.set(status.GATE, "")
+    assert "} 1" not in shown.metrics(7)
+
+
+def test_an_error_of_a_part_is_shown_until_that_part_works_again(monkeypatch):
+    shown, texts = status.Status(), list[str]()
+    monkeypatch.setattr(status, "notify", texts.append)
+    shown.set(status.VOTES, "on: watching node1")
+    with shown.surviving("the guard"):
+        raise KeyError("port")
+    assert "pgha_gate_failing{reason=\"the guard: 'port'\"} 1" in shown.metrics(7)
+    with shown.surviving("the guard"):
+        pass
+    assert texts[1:] == ["STATUS=failing: the guard: 'port'", "STATUS=on: watching node1"]
 
 
 # --- probes and cancels -----------------------------------------------------------------------
@@ -433,11 +544,21 @@ def test_a_connection_is_alive_until_it_has_to_repeat_a_packet():
 
 @pytest.mark.parametrize(
     ("confirmed", "seconds"),
-    [([-1, -1, -1], 0), ([-1, 7, 7, 7], 2), ([7, 7, 8], 0), ([7, 0, 7], 2), ([7, -1, 7, 7], 1)],
+    [([-1, -1, -1], 0), ([-1, 7, 7, 7], 2), ([7, 7, 8], 0), ([7, 0, 0], 2), ([7, 1, 2], 0)],
 )
 def test_a_stall_lasts_until_more_is_confirmed(confirmed, seconds):
     stall = cancels.Stall()
     assert [stall.seconds(each, now) for now, each in enumerate(confirmed)][-1] == seconds
+
+
+def test_a_replica_receives_wal_unless_packets_wait_for_its_kernel():
+    listing = (
+        "0 0 10.0.0.11:5432 10.0.0.12:1 timer:(keepalive,5sec,0)\n\t cubic bytes_acked:5\n"
+        "0 90 10.0.0.11:5432 10.0.0.13:1 timer:(on,180ms,1)\n\t cubic bytes_acked:6 unacked:1\n"
+        "0 90 10.0.0.11:5432 10.0.0.14:1 timer:(persist,300ms,0)\n\t cubic bytes_acked:7\n"
+        "0 90 10.0.0.11:5432 10.0.0.15:1 timer:(persist,2sec,3)\n\t cubic bytes_acked:8\n"
+    )
+    assert [*cancels.acknowledged(listing).values()] == ["", "6", "", "8"]
 
 
 def test_a_delayed_replica_lifts_its_fence_without_streaming():

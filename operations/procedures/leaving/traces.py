@@ -4,6 +4,7 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from fnmatch import fnmatch
 
+from agents.early_failover.settings import FILE as GATE_SETTINGS
 from agents.findings import model
 from facts.footprint import MatchingPaths
 from operations import findings, haproxy, keepalived, pgbouncer, system
@@ -82,7 +83,7 @@ def of(node: Node) -> dict[str, Traces]:
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", programs.LIBRARY, early_failover.STATE,
              early_failover.RUNTIME, site.STATE, "/run/pgha-site", model.SETTINGS, model.STATE,
-             *RELEASED, f"{STAMP}{findings.TIMER}"),
+             *RELEASED, GATE_SETTINGS, f"{STAMP}{findings.TIMER}"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)

@@ -8,6 +8,7 @@ from agents import upgrade
 from agents.upgrade.member import Settings
 from facts.as_owner import AS_OWNER
 from operations.patroni import wal_directory
+from operations.patroni.early_failover import etcd_access
 from operations.patroni.members import PG_REWIND
 from operations.procedures.restore.members import KEYS
 from operations.util import files
@@ -17,7 +18,7 @@ from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, 
 from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
 from pgha.secrets import Secrets
 from pgha.systems.platforms import PATRONI_PYTHON
-from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+from pgha.tls import PATRONI_CURL, ServiceIdentity
 
 PG_UPGRADE, SCRIPT = "/usr/local/bin/pgha-pg-upgrade", "/usr/local/sbin/pgha-upgrade"
 UNIT_FILE, PASSFILE = f"/etc/systemd/system/{UNIT}", "/etc/pgha/upgrade.pgpass"
@@ -75,20 +76,13 @@ def of_member(old: Node, secrets: Secrets, plan: MajorPlan) -> list[File | Direc
 def _settings(old: Node, secrets: Secrets, plan: MajorPlan) -> Settings:
     cluster, port = old.cluster, old.cluster.postgresql.port
     identity = ServiceIdentity("postgres", old.name)
-    etcd = {
-        "hosts": cluster.etcd_endpoints.replace("https://", "").split(","),
-        "cacert": CA_FILE, "cert": identity.certificate, "key": identity.key,
-        "username": secrets.etcd_patroni_user, "password": secrets.etcd_patroni,
-    }  # fmt: skip
     return Settings(
         name=old.name, primary=plan.primary, keeper=plan.keeper, old_system=plan.system,
         data=cluster.postgresql.data_dir, old_data=old_data(cluster), new_data=new_data(cluster),
         **programs(old, plan.new), port=port, rest_urls=cluster.rest_urls,
         primary_login=f"host={cluster.host(plan.primary).address} port={port} user=rewind_user"
         f" dbname=postgres {cluster.server_verification} connect_timeout=5",
-        patroni={
-            "namespace": cluster.patroni.namespace, "scope": cluster.general.name, "etcd3": etcd,
-        },
+        patroni=etcd_access(old, secrets),
         patronictl=["patronictl", "-c", old.platform.patroni_config],
         curl=[*shlex.split(PATRONI_CURL), "--cert", identity.certificate, "--key", identity.key],
         environment=[f"HOME={old.platform.postgres_home}", f"PGPASSFILE={PASSFILE}"],
