@@ -26,6 +26,7 @@ from chaos.steps import (
     PATRONI,
     POSTMASTER,
     RECONNECT,
+    REFUSE_CLIENTS,
     SCHEDULE_SWITCHOVER,
     THAW,
     delay_replay,
@@ -37,14 +38,17 @@ from chaos.steps import (
     last,
     on,
     one_by_one,
+    patronictl,
     place_etcd_leader,
     power,
     send_signal,
     shell,
+    sql,
+    stop,
     switch_over,
     wait_for_early_failover,
 )
-from chaos.target import Target
+from chaos.target import Target, wait_until
 from pgha.metrics import PORTS
 from pgha.procedures.why.causes import Cause
 
@@ -65,6 +69,18 @@ STOP_ETCD_FOR_A_MINUTE = shell(
     " --timer-property=AccuracySec=1s systemctl start etcd && systemctl stop etcd"
 )
 START_ETCD_NOW = shell("systemctl stop pgha-drill.timer; systemctl start --no-block etcd")
+STOP_PATRONI, START_PATRONI = stop("patroni")
+REINIT = patronictl("reinit --force {cluster} {host}")
+FAIL_OVER = patronictl("failover {cluster} --candidate {host} --force || true")
+# No client reaches this second primary: only the gate is under test.
+PROMOTE_BY_HAND = in_order(patronictl("pause --wait"), REFUSE_CLIENTS, sql("SELECT pg_promote()"))
+DEMOTE_BY_HAND = in_order(
+    shell(
+        "cd /data/pgdata && runuser -u postgres -- sh -c 'touch standby.signal;"
+        ' "$(dirname "$(cut -d " " -f 1 postmaster.opts)")/pg_ctl" restart -D "$PWD" -l /dev/null\''
+    ),
+    RECONNECT,
+)
 
 
 def _stop_etcd_and_kill(target: Target, hosts: Sequence[str]) -> None:
@@ -75,6 +91,13 @@ def _stop_etcd_and_kill(target: Target, hosts: Sequence[str]) -> None:
 def _start_hosts_and_etcd(target: Target, hosts: Sequence[str]) -> None:
     power("start")(target, hosts)
     START_ETCD(target, [name for name in target.names("etcd") if name not in hosts])
+
+
+def _stop_after_failover(target: Target, hosts: Sequence[str]) -> None:
+    """Let the successor of the first host commit, and then stop Patroni on all other members."""
+    new = wait_until("another primary", lambda: target.primary().replace(hosts[0], ""))
+    time.sleep(BETWEEN_STARTS)
+    STOP_PATRONI(target, sorted(hosts[1:], key=lambda host: host == new))
 
 
 def _start_one_after_the_other(target: Target, hosts: Sequence[str]) -> None:
@@ -305,6 +328,34 @@ DOUBLE: dict[str, Fault] = {
             in_order(on(1, ISOLATE_FROM_ETCD), on(0, FREEZE_PATRONI)),
             in_order(on(0, THAW), on(1, RECONNECT)),
             duration=BEYOND_TTL + 5, cause=Cause.PATRONI_HUNG,
+        ),
+        Fault(
+            "primary-resumes-alone",
+            "the primary's host is suspended, and continues when its successor has stopped",
+            primary_then_replicas,
+            in_order(on(0, isolate()), on(0, power("pause")), _stop_after_failover,
+                     on(0, power("unpause")), on(0, RECONNECT)),
+            in_order(on(1, START_PATRONI), on(2, START_PATRONI)),
+            prepare=on(0, wait_for_early_failover), duration=15, is_slow=True,
+            cause=Cause.PATRONI_STOPPED, earlier_cause=Cause.FROZEN,
+        ),
+        Fault(
+            "only-copy-re-created",
+            "the only replica with the last commits is re-created, and the primary loses power",
+            primary_then_replicas,
+            in_order(on(1, isolate_from_primary), last(1), on(2, REINIT), last(2),
+                     on(0, CUT_POWER), on(1, RECONNECT)),
+            on(0, power("start")), duration=BEYOND_TTL + 10, is_slow=True, cause=Cause.POWER,
+        ),
+        Fault(
+            "replica-promoted-by-hand",
+            "a replica is promoted by hand, and is chosen after the primary's host has lost power",
+            primary_then_replicas,
+            in_order(on(1, PROMOTE_BY_HAND), last(1), on(0, CUT_POWER), on(1, DEMOTE_BY_HAND),
+                     last(BEYOND_TTL - 5), on(1, FAIL_OVER)),
+            in_order(on(1, patronictl("resume")), on(0, power("start"))),
+            clean_up=on(1, one_by_one(STOP_PATRONI, START_PATRONI)),  # pg_ctl has left its unit
+            duration=5, is_slow=True, cause=Cause.POWER,
         ),
     )
 }  # fmt: skip

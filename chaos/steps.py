@@ -116,6 +116,12 @@ ISOLATE_FROM_ETCD = shell(
 )
 """Drops the requests of a host to all etcd members, its own included; that one keeps working."""
 
+REFUSE_CLIENTS = shell(
+    nft(f"""table {TABLE} {{
+        chain clients {{ type filter hook input priority -300; tcp dport 5432 drop; }}
+    }}""")
+)
+
 
 def isolate_from_one_replica(target: Target, hosts: Sequence[str]) -> None:
     """Drop the traffic between the primary and one replica; etcd's members still talk."""

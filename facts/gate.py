@@ -5,7 +5,7 @@ from typing import NamedTuple
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
-from agents.early_failover.status import BLOCKED, UNIT
+from agents.early_failover.status import BLOCKED, FAILING, UNIT
 from facts import Fact
 
 CONFIRMING = (
@@ -29,6 +29,13 @@ class Gate(NamedTuple):
     def obstacle(self) -> str:
         """Return why no member is promoted, or ""."""
         return self.status if self.is_active and self.status.startswith(BLOCKED) else ""
+
+    @property
+    def problem(self) -> str:
+        """Return what is wrong with the service, or ""."""
+        if not self.is_active:
+            return "not running"
+        return self.status if self.status.startswith(FAILING) else ""
 
 
 class GateState(Fact[Gate | None]):

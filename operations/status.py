@@ -7,6 +7,7 @@ from urllib.parse import quote
 from pyinfra import host, inventory, state
 
 from agents.findings.model import Report
+from facts.gate import GateState
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
 from operations import operation, record, run
@@ -36,7 +37,7 @@ from pgha.wal import format_size
 LISTED_CHANGES = 10
 WIDTH = 96
 
-_reports = per_run(dict[str, Report])
+_reports, _gate_problems = per_run(dict[str, Report]), per_run(dict[str, str])
 
 
 def deploy(node: Node, after_deploy: bool = False) -> None:
@@ -48,6 +49,9 @@ def check_applications(node: Node) -> None:
     """Read a member's findings for the status, except those that take longer with more tables."""
     if state.is_executing and node.is_postgres and (report := read_report(node, "server")):
         _reports()[node.name] = report
+    has_gate = state.is_executing and node.is_postgres and node.cluster.has_gate
+    if has_gate and (gate := read(GateState, **node.server)) and gate.problem:
+        _gate_problems()[node.name] = gate.problem
     host.noop("this changes nothing")
 
 
@@ -113,6 +117,9 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
         if finding.state is State.NO_PRIMARY and (reason := early_failover.obstacle(node)):
             problem, hint = reason, early_failover.BLOCKED_HINT
         lines += ["", f"Warning: {problem}", f"    HINT: {hint}"]
+    for name, problem in sorted(_gate_problems().items()):
+        warning = wrapped(f"Warning: the promotion gate on {name} is {problem}", WIDTH)
+        lines += ["", "\n    ".join(warning), f"    HINT: {early_failover.FAILING_HINT}"]
     _, problems, advice = words.summary(_reports(), lambda each: each.level == "failed")
     for problem in problems.splitlines():
         lines += ["", "\n    ".join(wrapped(f"Warning: {problem}", WIDTH))]

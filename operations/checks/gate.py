@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 
-from agents.early_failover.status import FAILING, UNIT
+from agents.early_failover.status import UNIT
 from facts.gate import Gate, GateState
 from operations.checks.result import NOTHING, CheckResult, result
-from operations.patroni.early_failover import BLOCKED_HINT
+from operations.patroni.early_failover import BLOCKED_HINT, FAILING_HINT
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
@@ -18,21 +18,18 @@ def collect(node: Node, _: Secrets) -> object:
 def evaluate(cluster: Cluster, members: Mapping[str, Gate]) -> CheckResult | None:
     """Each member runs the gate for promotions, and only members confirm commits.
 
-    Without its service, a member cannot be promoted, and its commits cannot be counted. A failover
-    does not look for commits on other standbys, such as a subscriber with the name of a member. The
-    check runs only if commits wait for replicas.
-    Do: Deploy to start the service. If it reports that no member is promoted, see "No member is
+    The service tests every 30 s that this member could pass the gate. Without the service, a
+    failover takes longer, and canceled commits are not kept out. A failover does not look for
+    commits on other standbys, such as a subscriber with the name of a member. The check runs only
+    if commits wait for replicas.
+    Do: Deploy to repair the service. If it reports that no member is promoted, see "No member is
     promoted" in docs/failover.md.
     """
     if not members:
         return None
     if obstacles := [gate.obstacle for gate in members.values() if gate.obstacle]:
         return CheckResult("failed", obstacles[0], BLOCKED_HINT)
-    problems = [
-        f"{UNIT} on {name} is {gate.status if gate.is_active else 'not running'}"
-        for name, gate in members.items()
-        if not gate.is_active or gate.status.startswith(FAILING)
-    ]
+    problems = [f"{UNIT} on {name} is {g.problem}" for name, g in members.items() if g.problem]
     known = [[member.address, member.name] for member in cluster.postgres_members]
     foreign = [each for gate in members.values() for each in gate.confirming if each not in known]
     if foreign and not problems:
@@ -46,5 +43,5 @@ def evaluate(cluster: Cluster, members: Mapping[str, Gate]) -> CheckResult | Non
     return result(
         f"the gate on {', '.join(members)} refuses a promotion that would lose a commit",
         problems,
-        f"Look at `journalctl -u {UNIT}` there. A deploy starts the service.",
+        FAILING_HINT,
     )

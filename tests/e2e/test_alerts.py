@@ -218,6 +218,9 @@ def test_alert_about_the_gate() -> None:
     node, unit = replicas()[0], "pgha-early-failover"
     with sensitive_rules(), fault(node, f"systemctl stop {unit}", f"systemctl start {unit}"):
         wait_for(f"GateDown {node}")
+    hook = "/usr/local/bin/pgha-pre-promote"
+    with sensitive_rules(), fault(node, f"chmod -x {hook}", f"chmod +x {hook}"):
+        wait_for(f"GateFails {node}")
 
 
 def test_alerts_about_etcd() -> None:

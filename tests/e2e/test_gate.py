@@ -161,6 +161,20 @@ def test_a_scheduled_switchover_does_not_keep_the_only_copy_from_its_promotion(m
 
 
 @pytest.mark.long
+def test_a_replica_is_promoted_without_any_service(members) -> None:
+    primary, *replicas = members
+    insert(1)
+    take(steps.shell(f"systemctl stop {UNIT}"), *replicas)
+    try:
+        assert f"gate on {replicas[0]} is not running" in pgha("status").stdout
+        take(steps.send_signal("KILL", steps.POSTMASTER), primary)
+        take(steps.shell(f"systemctl stop {UNIT} patroni"), primary)
+        assert orders(new_primary(primary)) == [1]
+    finally:
+        take(steps.shell(f"systemctl start {UNIT}"), *replicas)
+
+
+@pytest.mark.long
 def test_a_fence_survives_a_flush_and_a_reboot(members) -> None:
     primary, candidate, fenced = members
     bed.on(fenced, f"{steps.KEEP_FROZEN} kill -STOP {steps.PATRONI}")  # it must not follow
@@ -240,6 +254,22 @@ def test_no_cancel_request_reaches_a_commit_that_no_replica_confirms(members, po
         commit.result(deadlines.COMMAND)
     assert warnings == []
     bed.wait_until("the row on a replica", lambda: [1] in map(orders, replicas))
+
+
+@pytest.mark.long
+def test_readers_fall_back_to_a_primary_that_has_lost_all_replicas(members) -> None:
+    primary, *replicas = members
+    with bed.connect(bed.RW) as connection, ThreadPoolExecutor() as pool:
+        take(steps.isolate(ports=steps.MEMBER_PORTS), *replicas)
+        try:
+            began = time.time()
+            commit = pool.submit(connection.execute, "INSERT INTO orders VALUES (1)")
+            wait_until_closed(primary, began)
+            with connect(bed.RO) as reader:
+                assert [*reader.execute("SELECT pg_is_in_recovery()")] == [(False,)]
+            assert not commit.done(), "the reader has connected only after the stall"
+        finally:
+            take(steps.RECONNECT, *replicas)
 
 
 @pytest.mark.long

@@ -111,6 +111,17 @@ def test_an_alert_fires_a_day_before_a_slow_outage(alert: str, tmp_path: Path) -
     assert run(tmp_path, QUIET | SLOW[alert], {"9d": sorted([alert, *others])}, minutes) == ""
 
 
+@pytest.mark.parametrize(
+    ("alert", "series", "time"),
+    [
+        ("GateFails", 'pgha_gate_failing{cluster="pgha", host="node1", reason="a"}', "1m"),
+        ("MemberIsSlow", 'pgha_member_slow{cluster="pgha", host="node1", cause="a"}', "5m"),
+    ],
+)
+def test_what_the_gate_reports_raises_an_alert(alert, series, time, tmp_path) -> None:
+    assert run(tmp_path, {series: (1, 1)}, {"0m": [], time: [alert]}, minutes=1) == ""
+
+
 def test_no_alert_fires_for_a_healthy_cluster(tmp_path: Path) -> None:
     assert run(tmp_path, QUIET, {"1d": [], "5d": [], "9d": []}) == ""
 
