@@ -7,7 +7,7 @@ BIN := .venv/bin
 # Container images often set this. Each of the tests' many processes would compile all modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help setup cluster demo docs test lint unit unit-slow test-matrix short e2e test-long test-backup test-alerts test-faults test-random \
+.PHONY: help setup cluster demo docs test lint unit unit-slow test-matrix short e2e test-long test-backup test-alerts test-faults test-random test-baseline \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-el10 test-all \
     bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
@@ -51,7 +51,7 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
 
 # These search through many cases, or have other programs check the generated files.
 SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
-    agents/test_failover_model pgha_cli/test_cluster_folder templates/test_alerts templates/test_shell)
+    agents/test_defects agents/test_failover_model pgha_cli/test_cluster_folder templates/test_alerts templates/test_shell)
 
 unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (three minutes)
 	$(BIN)/pytest -q $(FACT_TESTS)
@@ -144,6 +144,14 @@ test-random: export PGHA_RELEASE = $(RELEASE)
 test-random: export PGHA_TESTBED = pgha-test
 test-random: .venv/ready  ## combine faults at random, a minute per round: SEED=7 ROUNDS=200, or ROUND=17
 	$(call on_containers,-m e2e tests/e2e/test_random.py)
+
+test-baseline: export PGHA_SEED = $(SEED)
+test-baseline: export PGHA_ROUNDS = $(or $(ROUNDS),40)
+test-baseline: export PGHA_ROUND = $(ROUND)
+test-baseline: export PGHA_RELEASE = $(RELEASE)
+test-baseline: export PGHA_TESTBED = pgha-test
+test-baseline: .venv/ready  ## compare pgha with Patroni alone under quiet defects: SEED=7 ROUNDS=200, or ROUND=17
+	$(call on_containers,-m e2e -rP tests/e2e/test_baseline.py)
 
 test-upgrades: export PGHA_TESTBED = pgha-test
 test-upgrades: .venv/ready  ## upgrade packages, PostgreSQL and the operating system under load (over an hour)

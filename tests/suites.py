@@ -34,6 +34,7 @@ SYSTEMS = {
 # Each fault once, and the same rounds of the search each time.
 OPTIONS = {
     "faults": {"PGHA_FAULTS": "every", "PGHA_ROUNDS": "1", "PGHA_SEED": "1"},
+    "baseline": {"PGHA_SEED": "1"},
     "random": {"PGHA_ROUNDS": "4", "PGHA_SEED": "1"},
 }
 

@@ -1,0 +1,53 @@
+"""No defect of its inputs ends the gate, blocks a safe promotion, or harms a healthy primary."""
+
+import ast
+import json
+import re
+import subprocess
+import sys
+
+from agents.common import keys
+from agents.early_failover import gate, votes
+from tests.defects.inputs import INPUTS
+from tests.support.clusters import ROOT
+
+SOURCES = [*(ROOT / "agents/early_failover").glob("*.py"), ROOT / "agents/common/keys.py"]
+
+
+def test_the_service_survives_each_defect():
+    command = [sys.executable, "-m", "tests.defects.alone"]
+    results = json.loads(subprocess.check_output(command, cwd=ROOT))
+    assert len(results) > 150
+    assert {defect: problem for defect, problem in results.items() if problem} == {}
+
+
+def text_of(node):
+    """Return a string of the code, with {} for each value in it; "" for anything else."""
+    if isinstance(node, ast.JoinedStr):
+        return "".join(text_of(part) or "{}" for part in node.values)
+    return node.value if isinstance(node, ast.Constant) and isinstance(node.value, str) else ""
+
+
+def inputs_in(source):
+    """Yield the paths, programs, keys and fields of the dynamic configuration that code names."""
+    tree, constants = ast.parse(source), vars(keys) | vars(votes) | vars(gate)
+    parts = {
+        id(p) for each in ast.walk(tree) if isinstance(each, ast.JoinedStr) for p in each.values
+    }
+    for node in ast.walk(tree):
+        text = "" if id(node) in parts else text_of(node)
+        if re.fullmatch(r"/(dev|etc|proc|run|sys|tmp|usr|var)\S*|lib\w+\.so\S*", text):
+            yield text
+        if isinstance(node, ast.BinOp) and isinstance(node.op, ast.Div):
+            yield text_of(node.right)
+    yield from re.findall(r'(?:_run\(|command = \[|subprocess\.\w+\(\[)"([\w-]+)"', source)
+    yield from re.findall(r"bin_dir}/(\w+)", source)
+    yield from re.findall(r'config\.get\("(\w+)"', source)
+    for name in re.findall(r'(?:keys\[|self\[|documents?\()([A-Z_]+|"[^"]+")', source):
+        yield constants.get(name, name)
+
+
+def test_each_input_of_the_code_is_listed():
+    used = {name for path in SOURCES for name in inputs_in(path.read_text()) if name}
+    assert {"pg_waldump", "ss", "ttl", "gate/reports/", "/proc/net/tcp", "pg_tblspc"} <= used
+    assert used - {name for names in INPUTS.values() for name in names} == set()

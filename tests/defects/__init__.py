@@ -1,0 +1,1 @@
+"""Quiet defects of everything that pgha's services on a member depend on."""

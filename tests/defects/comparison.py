@@ -1,0 +1,146 @@
+"""One round of `make test-baseline`: a quiet defect, clients, and then the loss of the primary."""
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+from random import Random
+from typing import NamedTuple
+
+from chaos import clients, invariants, steps
+from chaos.catalogue import FAULTS
+from chaos.load import LoadPlan
+from chaos.observations import Read
+from chaos.target import Target, TargetError, wait_until
+from tests.defects import on_hosts
+from tests.defects.inputs import DEFECTS, Defect
+
+LOSSES = ("primary-killed", "postmaster-killed", "patroni-stopped")
+PLACES = ("a replica", "the replicas", "the primary", "all members")
+# Longer than a primary may hang; and than the TTL with one refused candidate.
+QUIET_SECONDS, OUTAGE_SECONDS = 20, 60
+# What two runs of the same round can differ by.
+MARGIN_SHARE, MARGIN_SECONDS = 0.1, 8
+
+UNITS = "pgha-early-failover pgha-unfreeze"
+DROP_INS = " ".join(f"/etc/systemd/system/{unit}.service.d" for unit in UNITS.split())
+RELOAD = "systemctl daemon-reload && systemctl reload patroni"
+WITHOUT_SERVICES = steps.shell(
+    f"for each in {DROP_INS}; do mkdir -p $each;"
+    " printf '[Unit]\\nConditionPathExists=/never' >$each/off.conf; done;"
+    f" systemctl stop {UNITS}; rm -f /var/lib/pgha-early-failover/fence;"
+    f" {steps.nft('add table inet pgha_fence; delete table inet pgha_fence')}\n"
+    f"sed -i 's/^  pre_promote:/  #&/' {on_hosts.PATRONI_FILE}; {RELOAD}"
+)
+WITH_SERVICES = steps.shell(
+    f"rm -r {DROP_INS}; sed -i 's/^  #  pre_promote:/  pre_promote:/' {on_hosts.PATRONI_FILE};"
+    f" {RELOAD} && systemctl start {UNITS}"
+)
+
+
+class Round(NamedTuple):
+    defect: Defect | None
+    place: str
+    loss: str
+
+    def __str__(self) -> str:
+        return f"{self.defect} on {self.place}, then {self.loss}"
+
+    def hosts(self, target: Target) -> list[str]:
+        primary = target.primary()
+        replicas = [name for name in target.names("postgres") if name != primary]
+        choices = (replicas[:1], replicas, [primary], [primary, *replicas])
+        return choices[PLACES.index(self.place)]
+
+
+def draw(seed: int, number: int) -> Round:
+    """Return a round. The kinds of inputs take turns, so one with few defects is not left out."""
+    possible = [defect for defect in DEFECTS if on_hosts.is_possible(defect)]
+    kinds = sorted({defect.kind for defect in possible})
+    cycle, index = divmod(number - 1, len(kinds))
+    defects = [defect for defect in possible if defect.kind == kinds[index]]
+    Random(f"{seed}/{kinds[index]}").shuffle(defects)
+    random = Random(f"{seed}/{number}")
+    return Round(defects[cycle % len(defects)], random.choice(PLACES), random.choice(LOSSES))
+
+
+class Outcome(NamedTuple):
+    """What the clients have seen.
+
+    + writes, reads: the shares that were served before the primary was lost
+    + kept_primary: until then
+    + outage: seconds from that loss to the next write, at most OUTAGE_SECONDS
+    """
+
+    writes: float
+    reads: float
+    kept_primary: bool
+    outage: float
+    lost: int
+
+    def __str__(self) -> str:
+        outage = f"{self.outage:.0f} s" if self.outage < OUTAGE_SECONDS else "no failover"
+        replaced = "" if self.kept_primary else ", primary replaced"
+        return f"{self.writes:.0%} of writes, {self.reads:.0%} of reads{replaced}, {outage}"
+
+    def is_worse_than(self, other: "Outcome") -> bool:
+        shares = (other.writes - self.writes, other.reads - self.reads)
+        is_later = self.outage > other.outage + MARGIN_SECONDS
+        return max(shares) > MARGIN_SHARE or is_later or self.kept_primary < other.kept_primary
+
+
+@contextmanager
+def patroni_alone(target: Target) -> Iterator[None]:
+    WITHOUT_SERVICES(target, target.names("postgres"))
+    try:
+        yield
+    finally:
+        WITH_SERVICES(target, target.names("postgres"))
+
+
+@contextmanager
+def during(target: Target, round_: Round) -> Iterator[list[str]]:
+    """Give the hosts of a round their defect, and yield them."""
+    hosts = round_.hosts(target)
+    nothing = on_hosts.Steps(steps.do_nothing, steps.do_nothing)
+    begin, end = on_hosts.steps_of(target, round_.defect) if round_.defect else nothing
+    begin(target, hosts)
+    try:
+        yield hosts
+    finally:
+        for host in hosts:
+            wait_until("systemd", lambda: target.output(host, "systemctl show -p Version"))  # noqa: B023
+            end(target, [host])
+
+
+def run(target: Target, plan: LoadPlan, round_: Round, file: Path) -> Outcome:
+    """Run a round on a healthy cluster, and leave a healthy one."""
+    wait_until("a healthy cluster", target.is_healthy)
+    primary, fault = target.primary(), FAULTS[round_.loss]
+    plan = replace(plan, nodes={}, reconnects=True, pause=0.2)
+    with clients.load(plan, file) as seen:
+        with during(target, round_):
+            began = time.time()
+            time.sleep(QUIET_SECONDS)
+            kept_primary, ended = target.primary() in (primary, ""), time.time()
+            victim = [target.primary() or primary]
+            try:
+                with suppress(TargetError):  # PostgreSQL may have stopped already
+                    fault.inject(target, victim)
+                lost = time.time()
+                with suppress(TargetError):
+                    wait_until("a write", lambda: seen.has_write_since(lost), OUTAGE_SECONDS)
+                outage = time.time() - lost
+            finally:
+                fault.recover(target, victim)
+        wait_until("a healthy cluster after the round", target.is_healthy)
+    writes = [w.outcome == "acknowledged" for w in seen.writes if began < w.ended < ended]
+    reads = [
+        bool(each.server)
+        for each in seen.observations
+        if isinstance(each, Read) and began < each.ended < ended
+    ]
+    shares = (sum(served) / len(served) if served else 0 for served in (writes, reads))
+    missing = invariants.lost_writes(seen.writes, seen.stored)
+    return Outcome(next(shares), next(shares), kept_primary, outage, len(missing))
