@@ -20,6 +20,7 @@ from pathlib import Path
 import yaml
 
 from ..common import files
+from ..common.keys import LEAST_TTL, integer
 from . import protocol
 from .lag import Lag
 from .patroni import Patroni
@@ -65,7 +66,8 @@ class Guard:
         while True:
             if time.monotonic() - loaded > REPLICA_SECONDS:  # passwords and certificates change
                 loaded = time.monotonic()
-                self.load()
+                with suppress(OSError, LookupError, TypeError, yaml.YAMLError):
+                    self.load()  # like Patroni, it keeps the last valid file
             self.look()
             own, other, name = self.own, self.other, self.patroni.name
             if own.follows or protocol.is_replaced(own, other):
@@ -103,7 +105,7 @@ class Guard:
 
     def allow(self) -> None:
         """Wait until this member may be promoted, or its site follows."""
-        ttl = self.patroni.config().get("ttl", 0)
+        ttl = integer(self.patroni.config().get("ttl", 0), LEAST_TTL)
         with suppress(FileNotFoundError):
             if abs(time.time() - HAD_PRIMARY.stat().st_mtime) < FAILOVER_TTLS * ttl:
                 return

@@ -21,6 +21,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..common.keys import is_true
+
 KEY, STANDBY = "pgha_site", "standby_cluster"
 # A request that was not granted in this time never will be, since its command has given up.
 REQUEST_SECONDS = 30.0
@@ -72,7 +74,7 @@ class Site:
 
     @property
     def is_paused(self) -> bool:
-        return bool(self.config.get("pause"))
+        return is_true(self.config.get("pause"))
 
     @property
     def is_set_to_write(self) -> bool:

@@ -20,6 +20,14 @@ def change(own, other, name="m1"):
     return protocol.next_change(own, other, name, NOW)
 
 
+def test_a_pause_is_read_as_patroni_reads_it():
+    assert [Site({"pause": value}).is_paused for value in (True, "on", "off")] == [
+        True,
+        True,
+        False,
+    ]
+
+
 def test_a_planned_change_has_three_steps():
     assert change(ASKING, WRITER) is None
     assert change(WRITER, ASKING) == {
