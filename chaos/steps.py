@@ -143,6 +143,12 @@ def isolate_from_primary(target: Target, hosts: Sequence[str]) -> None:
     shell(nft(f"table {TABLE} {{\n{chain}\n}}"))(target, hosts)
 
 
+def lose_replica(target: Target, hosts: Sequence[str]) -> None:
+    """Let replicas neither stream nor serve reads. They still reach the primary's host and etcd."""
+    proxies = ", ".join(target.addresses[name] for name in target.names("haproxy"))
+    in_order(isolate_from_primary, isolate(ports=MEMBER_PORTS, peers=proxies))(target, hosts)
+
+
 def sql(statement: str) -> Step:
     return shell(f"cd / && runuser -u postgres -- psql -XAtqc {shlex.quote(statement)}")
 

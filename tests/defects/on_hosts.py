@@ -95,7 +95,11 @@ def _of_config(target: Target, change: str) -> Steps:
 
 def _of_socket(target: Target, name: str, manner: str) -> Steps:
     if name == "replicas":
-        return Steps(steps.isolate(ports=steps.MEMBER_PORTS), steps.RECONNECT)
+        replicas = [each for each in target.names("postgres") if each != target.primary()]
+        return Steps(
+            lambda _, hosts: steps.lose_replica(target, [h for h in hosts if h in replicas]),
+            steps.RECONNECT,
+        )
     if manner == SLOW:
         return _delay(SERVICE, "connect,sendto", 1)
     paths = {"systemd": "/run/systemd/notify", "PostgreSQL": "/run/postgresql/.s.PGSQL.5432"}

@@ -260,7 +260,7 @@ def test_no_cancel_request_reaches_a_commit_that_no_replica_confirms(members, po
 def test_readers_fall_back_to_a_primary_that_has_lost_all_replicas(members) -> None:
     primary, *replicas = members
     with bed.connect(bed.RW) as connection, ThreadPoolExecutor() as pool:
-        take(steps.isolate(ports=steps.MEMBER_PORTS), *replicas)
+        take(steps.lose_replica, *replicas)
         try:
             began = time.time()
             commit = pool.submit(connection.execute, "INSERT INTO orders VALUES (1)")
