@@ -67,6 +67,31 @@ SELECT json_build_object(
         return self.psql(psql, port, roles=",".join(roles))
 
 
+class Admitted(TypedDict):
+    """`lines`: of pg_hba.conf; `logins`: the fields of each `Login`."""
+
+    lines: list[str]
+    logins: list[tuple[str, str, list[str], int]]
+
+
+class AdmittedLogins(Query[Admitted | None]):
+    """Return who can connect, unless pg_hba.conf ends the lines of HAProxy hosts with a reject."""
+
+    query = """
+SELECT json_build_object('lines', string_to_array(hba, chr(10)), 'logins', ARRAY(
+    SELECT json_build_array(rolname, datname, groups, sessions)
+    FROM pg_database d, (SELECT oid, rolname, ARRAY(
+            SELECT rolname FROM pg_roles g
+            WHERE NOT r.rolsuper AND pg_has_role(r.oid, g.oid, 'MEMBER')) AS groups
+        FROM pg_roles r WHERE rolcanlogin) r,
+        LATERAL (SELECT count(*) AS sessions FROM pg_stat_activity
+                 WHERE (usesysid, datid) = (r.oid, d.oid)) a
+    WHERE hba !~ 'hostssl all all [0-9./]+ reject' AND datallowconn AND NOT datistemplate
+        AND has_database_privilege(r.oid, d.oid, 'CONNECT')
+    ORDER BY datname = 'postgres', datname, rolname))
+FROM pg_read_file(current_setting('hba_file')) hba"""
+
+
 class Access(TypedDict):
     """`role`: it exists. Of the function: its body, its SET clauses, and who may call it."""
 

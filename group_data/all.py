@@ -96,7 +96,7 @@ postgresql_databases = {
 }
 # These rules become pg_hba.conf; "method" is scram, cert or ldap. A rule applies to clients of
 # HAProxy or, with "networks", to clients that connect to the database hosts directly. "all" does
-# not include roles that have their own rules.
+# not include roles that have their own rules. The first rule that fits decides the method.
 postgresql_access_rules = [
     {"role": "all", "database": "all", "method": "scram"},
     # {"role": "reporting", "database": "shop", "networks": ["10.1.0.0/16"], "method": "scram"},

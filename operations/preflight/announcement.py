@@ -1,5 +1,6 @@
 """Print what a deploy will change, and what that costs, before it starts."""
 
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 
@@ -7,7 +8,7 @@ from pyinfra.api.exceptions import ConnectError
 
 from facts.patroni import PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
-from facts.postgresql import RestartParameters
+from facts.postgresql import AdmittedLogins, RestartParameters
 from operations import packages, run
 from operations.packages import side_effects
 from operations.patroni.dynamic_config import due_restarts
@@ -17,16 +18,18 @@ from operations.record import applied
 from operations.secrets import load_secrets, secrets_to_deploy
 from operations.system import adds_watchdog
 from operations.util.errors import report_errors
-from operations.util.reading import read
+from operations.util.reading import read, read_if_up
 from operations.util.run_state import per_run
 from operations.util.screen import confirm, warn
 from pgha.cluster import Cluster, Node
 from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, plan
 from pgha.inventory import zones
+from pgha.postgres import logins
 from pgha.secrets import replaced_passwords
 from pgha.settings.types import Effect
-from pgha.text import listed, some
+from pgha.text import listed, printable, some
 
+LOCKS_OUT = "locks out these clients of HAProxy, which only rules with networks have admitted"
 _new_watchdogs = per_run(set[str])
 
 
@@ -61,6 +64,8 @@ def announce(node: Node) -> None:
     groups = plan(node.cluster, records, running, later, secrets) | host_changes(node.cluster)
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
+    if clients := _read_locked_out(node):
+        groups[LOCKS_OUT] = [*clients, "to keep one, first add a rule without networks for it"]
     lines = [f"This deploy of cluster {node.cluster.general.name}"]
     for cost, changes in groups.items():
         lines += [f"  {cost}", *(f"    {change}" for change in changes)]
@@ -68,7 +73,8 @@ def announce(node: Node) -> None:
         lines = [f"{lines[0]} has no new settings, and repairs only what differs on the hosts."]
     if any(cost.endswith(SWITCHOVER) for cost in groups):
         lines += unlogged.warnings(node, running.primary)
-    lines += [f"Warning: {risk}" for risk in zones.risks(node.cluster)]
+    risks = (*zones.risks(node.cluster), *logins.warnings(node.cluster))
+    lines += [f"Warning: {risk}" for risk in risks]
     system = node.platform.system
     systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
     which = "Some" if len(systems) > 1 else "The"
@@ -101,6 +107,21 @@ def _ask(groups: Iterable[str], roles: list[str]) -> None:
             confirm("This deploy deletes data, or replaces it")
         elif ends_sessions(groups):
             confirm("Sessions of clients will end")
+        if LOCKS_OUT in groups:
+            warn("The clients above cannot log in through HAProxy after this deploy")
+
+
+def _read_locked_out(node: Node) -> list[str]:
+    """Return the clients that a member of this run admits only through a rule for a network."""
+    cluster, clients = node.cluster, Counter[str]()
+    if not (cluster.direct_client_networks and run.includes_phase("patroni")):
+        return []
+    for name in (member.name for member in cluster.postgres_members if member.name in applied):
+        if admitted := read_if_up(AdmittedLogins, name, **node.server):
+            known = (logins.Login(*fields) for fields in admitted["logins"])
+            for login in logins.locked_out(cluster, admitted["lines"], known):
+                clients[f"role {login.role} in database {login.database}"] += login.sessions
+    return [printable(name) + " (connected now)" * bool(n) for name, n in clients.most_common()]
 
 
 def _read_pool_limit(node: Node) -> int | None:

@@ -1,6 +1,6 @@
 """The rules of pg_hba.conf: who can log in to PostgreSQL, from where and how."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from ipaddress import IPv4Network
 
 from pgha.cluster import Cluster
@@ -52,34 +52,39 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
             f"hostssl postgres pgbouncer {network} cert clientname=DN map={IDENT_MAP}{note}",
             # The health checks log in, whatever the rules say.
             f"hostssl {cluster.app.database} {cluster.app.role} {network} scram-sha-256",
+            *client_lines(cluster, {network: [rule for rule in rules if not rule.networks]}),
+            # Otherwise, a rule for a network with this host would admit all clients of HAProxy.
+            f"hostssl all all {network} reject",
         ]
-        lines += _clients(cluster, network, [r for r in rules if not r.networks])
-    for direct in cluster.direct_client_networks:
-        lines += _clients(cluster, direct, [r for r in rules if IPv4Network(direct) in r.networks])
+    direct = {
+        network: [rule for rule in rules if IPv4Network(network) in rule.networks]
+        for network in cluster.direct_client_networks
+    }
     # For postgres_fdw and dblink. These roles can log in over the local socket, too.
-    if LOOPBACK not in cluster.direct_client_networks:
-        lines += dict.fromkeys(_clients(cluster, LOOPBACK, rules))
-    return tuple(lines)
+    direct.setdefault(LOOPBACK, [*rules])
+    return (*lines, *dict.fromkeys(client_lines(cluster, direct)))
 
 
 def _note(cluster: Cluster, host: Host) -> str:
     return "" if host in cluster.hosts else OTHER_SITE
 
 
-def _clients(cluster: Cluster, network: str, rules: Sequence[AccessRule]) -> Iterator[str]:
-    """Return the lines for the clients that connect from a network.
+def client_lines(cluster: Cluster, networks: Mapping[str, Sequence[AccessRule]]) -> Iterator[str]:
+    """Return the lines for the clients in some networks, given the rules for each one.
 
     PostgreSQL uses the first line that matches. A role with rules of its own is not part of "all",
-    and not of the rules for its groups. Members of a group are not part of "all" either.
+    and not of the rules for its groups. Members of a group are not part of "all" either. Networks
+    can contain each other, so a role is rejected only after its rules for all of them.
     """
-    yield f"hostssl all {SYSTEM_ROLES} {network} reject"
+    yield from (f"hostssl all {SYSTEM_ROLES} {network} reject" for network in networks)
     named = {rule.role: _grantee(cluster, rule) for rule in cluster.postgresql.access_rules}
     named.pop(ALL, None)
     groups = {name for name, grantee in named.items() if grantee != name}
-    for names in (named.keys() - groups, groups):
-        yield from (_line(cluster, network, rule) for rule in rules if rule.role in names)
-        yield from (f"hostssl all {named[n]} {network} reject" for n in named if n in names)
-    yield from (_line(cluster, network, rule) for rule in rules if rule.role == ALL)
+    for names in (named.keys() - groups, groups, {ALL}):
+        for network, rules in networks.items():
+            yield from (rule_line(cluster, network, rule) for rule in rules if rule.role in names)
+        for network in networks:
+            yield from (f"hostssl all {named[n]} {network} reject" for n in named if n in names)
 
 
 def _grantee(cluster: Cluster, rule: AccessRule) -> str:
@@ -88,7 +93,7 @@ def _grantee(cluster: Cluster, rule: AccessRule) -> str:
     return f"+{rule.role}" if role and not role.login else rule.role
 
 
-def _line(cluster: Cluster, network: str, rule: AccessRule) -> str:
+def rule_line(cluster: Cluster, network: str, rule: AccessRule) -> str:
     ldap = " ".join(f'{name}="{value}"' for name, value in cluster.postgresql.ldap.items())
     method = {"scram": "scram-sha-256", "cert": "cert", "ldap": f"ldap {ldap}"}
     return f"hostssl {rule.database} {_grantee(cluster, rule)} {network} {method[rule.method]}"

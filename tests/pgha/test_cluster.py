@@ -121,6 +121,7 @@ def test_pg_hba(cluster: Cluster) -> None:
         f"hostssl app app {PROXY} scram-sha-256",
         f"hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring {PROXY} reject",
         f"hostssl all all {PROXY} scram-sha-256",
+        f"hostssl all all {PROXY} reject",
         "hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring 127.0.0.1/32 reject",
         "hostssl all all 127.0.0.1/32 scram-sha-256",
     ]
