@@ -9,7 +9,7 @@ from typing_extensions import override
 from facts import Fact
 from pgha.cluster import ETCDCTL
 from pgha.safety import EtcdMember
-from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+from pgha.tls import CA_FILE, ETCD_PEER_NAME, PATRONI_CURL, ServiceIdentity
 
 T = TypeVar("T")
 
@@ -98,6 +98,24 @@ def _is_full(answer: dict[str, Any]) -> bool:
     """Return whether a member is unhealthy only because of the alarm NOSPACE of any member."""
     prefix, _, alarms = answer.get("error", "").partition("Active Alarm(s): ")
     return not prefix and {*alarms.split()} == {"NOSPACE"}
+
+
+class AcceptedPeers(Fact[str | None]):
+    """Return which certificates this host's member accepts of peers: "members", or "all".
+
+    "none" is a host that pgha has not configured as a member.
+    """
+
+    @override
+    def command(self, drop_in: str, environment: str) -> StringCommand:
+        return StringCommand(
+            "if ! test -e", QuoteString(drop_in), "; then echo none; elif grep -qsF",
+            ETCD_PEER_NAME, QuoteString(environment), "; then echo members; else echo all; fi",
+        )  # fmt: skip
+
+    @override
+    def process(self, output: list[str]) -> str:
+        return output[-1]
 
 
 class EtcdHasLeader(Fact[bool]):

@@ -13,7 +13,7 @@ from pgha.settings import Settings
 from pgha.settings.databases import Database
 from pgha.systems.platforms import Platform
 from pgha.systems.sizing import Hardware
-from pgha.tls import CA_FILE, SERVERS_FILE, SITES_FILE, ServiceIdentity
+from pgha.tls import CA_FILE, ETCD_PEER_NAME, SERVERS_FILE, SITES_FILE, ServiceIdentity
 
 SSH_PORT = 22
 SOCKET_DIR = "/run/postgresql"
@@ -274,7 +274,7 @@ class Cluster(Settings):
         if self.monitors:  # of its exporters, and of Prometheus itself
             identities.append(ServiceIdentity("prometheus", host.name, dns, addresses))
         if host.is_etcd:
-            identities.append(ServiceIdentity("etcd", host.name, dns, addresses))
+            identities.append(ServiceIdentity("etcd", host.name, (*dns, ETCD_PEER_NAME), addresses))
         if host.is_postgres:
             # HAProxy passes TLS through, so its clients verify PostgreSQL's certificate.
             sites = (self, self.other) if self.other else (self,)

@@ -33,6 +33,8 @@ BACKDATED = timedelta(hours=1)
 MAX_CLOCK_DIFFERENCE = timedelta(minutes=5)
 # ub-common-name in RFC 5280, appendix A.
 COMMON_NAME_LIMIT = 64
+# Only the certificates of etcd members have this name. It is never resolved (RFC 6761).
+ETCD_PEER_NAME = "etcd-peer.pgha.invalid"
 NEW_CA_HINT = 'See "The CA has expired, or its key is lost" in docs/secrets.md.'
 
 # --- identities -------------------------------------------------------------------------------
@@ -179,6 +181,11 @@ def client_certificate(
     ca: CertificateAuthority, role: str, days: int, now: datetime
 ) -> tuple[str, str]:
     """Return a new private key and a certificate (PEM) with which a role logs in to PostgreSQL."""
+    if role == "root" or role.startswith("pgbackrest@"):
+        raise ClusterError(
+            f"cannot create a certificate for {role}: etcd or pgBackRest would accept it, too",
+            "Use a role with another name, or let this one log in with a password.",
+        )
     signer = serialization.load_pem_private_key(ca.key.encode(), None)
     if not isinstance(signer, ec.EllipticCurvePrivateKey):
         raise ClusterError("the CA's key is not an elliptic curve key", NEW_CA_HINT)

@@ -3,19 +3,21 @@
 from pyinfra import host
 
 from operations import run
-from operations.etcd import auth, members, outdated
+from operations.etcd import auth, members, outdated, peers
 from pgha.cluster import Node
 from pgha.secrets import Secrets
+from pgha.tls import ETCD_PEER_NAME
 
 
 def deploy(node: Node, secrets: Secrets) -> None:
     """Make this host a healthy member of an etcd cluster that requires authentication."""
     auth.update_credentials(node=node, secrets=secrets, may_wait=True)
     outdated.remove(node=node)
-    members.start(node=node)
+    peer_name = ETCD_PEER_NAME if node.name in peers.decide(node).strict else ""
+    members.start(node=node, peer_name=peer_name)
     for member in host.loop(list(node.cluster.etcd_members)):
         if member.name == node.name:
-            members.join_or_restart(node=node)
+            members.join_or_restart(node=node, peer_name=peer_name)
     members.wait_healthy(node=node)
     # Again: a member that was down before could not create users.
     auth.update_credentials(node=node, secrets=secrets)

@@ -117,7 +117,7 @@ def enable(node: Node, secrets: Secrets) -> Commands:
     for user, role, password in _users(secrets):
         yield _create_user(cluster, user, role, password)
     yield StringCommand(
-        # etcd requires a user with the name root. Without a password, no client can log in as it.
+        # etcd requires a user with the name root. It has no password, and gets no certificate.
         "{", ctl, "user get root >/dev/null 2>&1 ||", ctl, "user add root --no-password; } &&",
         ctl, "user grant-role root root &&", ctl, "auth enable",
     )  # fmt: skip

@@ -39,7 +39,7 @@ from pgha.safety import (
     require_etcd_answers,
     would_lose_quorum,
 )
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.tls import CA_FILE, ETCD_PEER_NAME, ServiceIdentity
 
 UNIT = "etcd.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/pgha.conf"
@@ -81,9 +81,9 @@ class _Paths:
 
 
 @operation("Start etcd")
-def start(node: Node) -> Commands:
+def start(node: Node, peer_name: str = "") -> Commands:
     """Start a stopped member that has its data, or all members of a cluster that never formed."""
-    paths, desired = _Paths.of(node), _desired_files(node)
+    paths, desired = _Paths.of(node), _desired_files(node, peer_name)
     current = files.read(desired, [UNIT], also=paths.also)
     if _is_running(current) and paths.is_member(current):
         host.noop("already running")
@@ -104,13 +104,13 @@ def start(node: Node) -> Commands:
 
 
 @operation("Join or restart etcd members, one at a time")
-def join_or_restart(node: Node) -> Commands:
+def join_or_restart(node: Node, peer_name: str = "") -> Commands:
     """Join the running cluster as a new member, or restart with a changed configuration.
 
     Call this for one member after the other, with `host.loop`: each one is healthy before the next
     one restarts. A restart that would lose the quorum is refused.
     """
-    paths, desired = _Paths.of(node), _desired_files(node)
+    paths, desired = _Paths.of(node), _desired_files(node, peer_name)
     current = files.read(desired, [UNIT], also=paths.also)
     changed = files.differing(desired, current)
     if paths.is_member(current):
@@ -168,7 +168,7 @@ def wait_healthy(node: Node) -> Commands:
         host.noop("etcd is healthy")
 
 
-def _desired_files(node: Node) -> list[File | Directory]:
+def _desired_files(node: Node, peer_name: str) -> list[File | Directory]:
     paths = _Paths.of(node)
     return [
         Directory(node.cluster.etcd.data_dir, "etcd", "etcd", "700"),
@@ -182,11 +182,11 @@ def _desired_files(node: Node) -> list[File | Directory]:
                 port=node.cluster.etcd.client_port,
             ),
         ),
-        _environment(node, paths),
+        _environment(node, paths, peer_name),
     ]
 
 
-def _environment(node: Node, paths: _Paths) -> File:
+def _environment(node: Node, paths: _Paths, peer_name: str) -> File:
     content = files.render(
         "etcd/etcd.env.j2",
         cluster=node.cluster,
@@ -194,6 +194,7 @@ def _environment(node: Node, paths: _Paths) -> File:
         identity=ServiceIdentity("etcd", node.name),
         ca_file=CA_FILE,
         metrics_port=PORTS["etcd"],
+        peer_name=peer_name,
     )
     return File(paths.environment, content)
 
@@ -218,7 +219,8 @@ def _first_start_file(node: Node, paths: _Paths, current: ComponentState, names:
     cluster = node.cluster
     unreachable = [member.name for member in cluster.etcd_members if member.name not in names]
     # The content counts, because the package may bring a file of the same name.
-    is_reset = files.matches(_environment(node, paths), current["paths"].get(paths.environment))
+    own = (_environment(node, paths, peer_name) for peer_name in ("", ETCD_PEER_NAME))
+    is_reset = any(files.matches(file, current["paths"].get(paths.environment)) for file in own)
     require_etcd_answers(unreachable, len(cluster.etcd_members), is_reset)
     members = [member for member in cluster.etcd_members if member.name in names]
     pairs = [f"{member.name}={cluster.etcd_peer_url(member)}" for member in members]

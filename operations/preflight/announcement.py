@@ -10,6 +10,7 @@ from facts.patroni import PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
 from facts.postgresql import AdmittedLogins, RestartParameters
 from operations import packages, run
+from operations.etcd import peers
 from operations.packages import side_effects
 from operations.patroni.dynamic_config import due_restarts
 from operations.postgresql import unlogged
@@ -64,6 +65,8 @@ def announce(node: Node) -> None:
     groups = plan(node.cluster, records, running, later, secrets) | host_changes(node.cluster)
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
+    if run.includes_phase("etcd") and (names := peers.decide(node).restarting):
+        groups.setdefault(Effect.ETCD, []).append(f"{listed(names)}: accept only members as peers")
     if clients := _read_locked_out(node):
         groups[LOCKS_OUT] = [*clients, "to keep one, first add a rule without networks for it"]
     lines = [f"This deploy of cluster {node.cluster.general.name}"]

@@ -59,6 +59,11 @@ def test_etcd_requires_a_client_certificate(deployed: None, port: int) -> None:
     assert plain.endswith("refused")
 
 
+def test_etcd_accepts_only_members_as_peers(deployed: None) -> None:
+    curl = f"{bed.CURL} --http1.1 {certificate_options(POSTGRES)} https://{NODE1}:2380/members"
+    assert "bad certificate" in bed.on("node2", f"{curl} --tls-max 1.2 2>&1", check=False)
+
+
 @pytest.mark.parametrize(
     "command",
     [

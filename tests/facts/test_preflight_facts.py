@@ -42,7 +42,7 @@ def test_without_a_record_the_configuration_files_decide(cluster: Cluster, tmp_p
     node1 = cluster.host("node1")
     environment = files.render(
         "etcd/etcd.env.j2", cluster=cluster, host=node1, ca_file="",
-        identity=ServiceIdentity("etcd", "node1"),
+        identity=ServiceIdentity("etcd", "node1"), peer_name="",
     )  # fmt: skip
     (tmp_path / "etcd").write_text(environment)
     (tmp_path / "patroni.yml").write_text(

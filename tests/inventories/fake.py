@@ -412,6 +412,7 @@ def _outputs(name):
         "pgha_import": "",
         "servers.crt": "end",
         "echo plain": "plain",
+        "then echo members": "none",
     }
     return {part: changed.get(part, text) for part, text in first.items()} | changed | usual
 

@@ -455,7 +455,7 @@ def test_certificates_contain_the_names_that_clients_connect_to() -> None:
     cluster = cluster_with()
     etcd, postgres = cluster.identities(cluster.host("node2"))
     assert (etcd.owner, etcd.dns, etcd.addresses) == (
-        "etcd", ("node2", "localhost"), ("10.0.0.12", "127.0.0.1"),
+        "etcd", ("node2", "localhost", "etcd-peer.pgha.invalid"), ("10.0.0.12", "127.0.0.1"),
     )  # fmt: skip
     assert (postgres.owner, postgres.dns, postgres.addresses) == (
         "postgres", ("node2", "localhost", "haproxy"), ("10.0.0.12", "127.0.0.1", "10.0.0.31"),

@@ -1,0 +1,47 @@
+"""Which etcd members accept only other members on their peer port.
+
+That port needs no password, and other services on the host have certificates of the same CA. So a
+member requires ETCD_PEER_NAME in the certificates of its peers. It would reject a member whose
+certificate is from an earlier release, which could lose the quorum. Therefore the first member
+begins to require the name only in a run that has given it to all members before.
+"""
+
+from typing import Any, NamedTuple
+
+from facts.etcd import AcceptedPeers, EtcdMembers, EtcdVotes
+from operations import run
+from operations.etcd.members import DROP_IN
+from operations.util.reading import read, read_if_up
+from operations.util.run_state import once
+from pgha.cluster import Cluster, Node
+from pgha.safety import would_lose_quorum
+
+
+class Peers(NamedTuple):
+    """The members that require the name after this run, and those that restart for it."""
+
+    strict: list[str]
+    restarting: list[str]
+
+
+@once
+def decide(node: Node) -> Peers:
+    """Decide for all members before the first change, so that the plan announces each restart."""
+    paths: dict[str, Any] = {"drop_in": DROP_IN, "environment": node.platform.etcd_environment}
+    states = {m.name: read_if_up(AcceptedPeers, m.name, **paths) for m in node.cluster.etcd_members}
+    strict, new, old = ([n for n in states if states[n] == s] for s in ("members", "none", "all"))
+    issues = run.includes_phase("certificates")
+    is_complete = issues and states.keys() <= {*run.active_hosts()}
+    if old and is_complete and _can_restart(node.cluster, old[0]):
+        return Peers([*states], old)
+    is_first_start = issues and new == [*states]
+    return Peers([*strict, *new] if strict or is_first_start else [], [])
+
+
+def _can_restart(cluster: Cluster, name: str) -> bool:
+    """Return whether all members are healthy and in the inventory, and one of them may stop."""
+    listed = read(EtcdMembers, name, endpoints=cluster.etcd_endpoints) or []
+    votes = read(EtcdVotes, name, endpoints=cluster.etcd_endpoints) or {}
+    members = (m for m in cluster.etcd_members if votes.get(cluster.etcd_client_url(m)))
+    is_healthy = {m.peer_url for m in listed} <= {*map(cluster.etcd_peer_url, members)}
+    return bool(listed) and is_healthy and not would_lose_quorum(len(listed), len(listed))
