@@ -161,7 +161,7 @@ def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
     if kind != "SSHConnector":
         raise ClusterError(f"{name} is not reached over SSH", "Log in to it yourself.")
     data = host.data
-    known_hosts, check = data.get("ssh_known_hosts_file"), data.get("ssh_strict_host_key_checking")
+    known_hosts, check = data.get("ssh_known_hosts_file"), connection.host_key_checking(host)
     options = {
         "-l": data.get("ssh_user"),
         "-p": data.get("ssh_port"),
@@ -172,6 +172,6 @@ def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
     given = [word for key, value in options.items() if value for word in (key, str(value))]
     return [
         "ssh", "-t" if has_terminal else "-T", "-q", "-o", f"ConnectTimeout={CONNECT_SECONDS}",
-        "-o", "ServerAliveInterval=15", "-o", f"StrictHostKeyChecking={check or 'accept-new'}",
+        "-o", "ServerAliveInterval=15", "-o", f"StrictHostKeyChecking={check}",
         *given, str(data.get("ssh_hostname") or name), command,
     ]  # fmt: skip

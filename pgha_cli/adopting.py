@@ -12,7 +12,7 @@ import click
 from facts import MARKING_SHELL
 from facts.old_host import HostBeforeAdoption
 from operations import sessions
-from operations.util import files
+from operations.util import connection, files
 from pgha.errors import ClusterError
 from pgha.inventory import examples, is_host_address
 from pgha.procedures.adopt import OldHost, refusals
@@ -73,9 +73,10 @@ def _repository_path(folder: Path, user: str) -> str:
 def _read(address: str, user: str) -> OldHost:
     fact = HostBeforeAdoption()
     command = f"sudo -n {MARKING_SHELL} -c {shlex.quote(str(fact.command(REPOSITORY)))}"
+    check = connection.ssh_default("-l", user, address)
     done = subprocess.run(
         ["ssh", "-T", "-o", f"ConnectTimeout={sessions.CONNECT_SECONDS}",
-         "-o", "StrictHostKeyChecking=accept-new", "-l", user, address, command],
+         "-o", f"StrictHostKeyChecking={check}", "-l", user, address, command],
         stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
     )  # fmt: skip
     old = fact.process(done.stdout.splitlines()) if done.returncode == 0 else None

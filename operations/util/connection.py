@@ -5,7 +5,10 @@ Firewalls and NAT forget idle connections, and a command on such a connection ne
 
 import os
 import re
+import shutil
+import subprocess
 from collections.abc import Callable
+from functools import cache
 from getpass import getpass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -46,10 +49,30 @@ def configure(config: Any) -> None:
     patches.remember_argument_types()
     patches.remember_connectors()
     patches.skip_source_of_callers()
+    patches.choose_host_key_checking(host_key_checking)
     known_hosts = Path.home() / ".ssh" / "known_hosts"
     if not known_hosts.exists():  # pyinfra cannot connect without it
         known_hosts.parent.mkdir(mode=0o700, exist_ok=True)
         known_hosts.touch(mode=0o600)
+
+
+def host_key_checking(other: Host) -> str:
+    """Return StrictHostKeyChecking for a host: that of the inventory, or `ssh_default`."""
+    data, options = other.data, {"-l": "ssh_user", "-p": "ssh_port", "-F": "ssh_config_file"}
+    given = (
+        w for key, name in options.items() if data.get(name) for w in (key, str(data.get(name)))
+    )
+    address = str(data.get("ssh_hostname") or other.name)
+    return str(data.get("ssh_strict_host_key_checking") or ssh_default(*given, address))
+
+
+@cache
+def ssh_default(*arguments: str) -> str:
+    """Return "yes" if the configuration of ssh demands known host keys, otherwise "accept-new"."""
+    if not shutil.which("ssh"):
+        return "accept-new"
+    done = subprocess.run(["ssh", "-G", *arguments], stdin=subprocess.DEVNULL, capture_output=True)
+    return "yes" if b"\nstricthostkeychecking true\n" in done.stdout else "accept-new"
 
 
 def give_up(other: Host, reason: str) -> None:

@@ -55,6 +55,16 @@ def report_closed_connections() -> None:
         setattr(SSHConnector, name, reporting()(getattr(SSHConnector, name)))
 
 
+def choose_host_key_checking(choose: Callable[[Host], str]) -> None:
+    """pyinfra's default, accept-new, would override StrictHostKeyChecking in ~/.ssh/config."""
+    make = SSHConnector.make_paramiko_kwargs
+
+    def make_kwargs(self: SSHConnector) -> dict[str, Any]:
+        return make(self) | {"_pyinfra_ssh_strict_host_key_checking": choose(self.host)}
+
+    SSHConnector.make_paramiko_kwargs = make_kwargs  # type: ignore[method-assign]
+
+
 def remember_argument_types() -> None:
     """pyinfra evaluates the types of its global arguments again for each operation and fact."""
     vars(sys.modules["pyinfra.api.arguments"])["get_type_hints"] = cache(get_type_hints)
