@@ -12,6 +12,7 @@ from pgha.cluster import Node
 SYSCTL = "/etc/sysctl.d/90-pgha.conf"
 JOURNALD = "/etc/systemd/journald.conf.d/50-pgha.conf"
 LOGIND = "/etc/systemd/logind.conf.d/50-pgha.conf"
+TMPFILES = "/etc/tmpfiles.d/pgha.conf"
 WATCHDOG = "/etc/udev/rules.d/90-pgha-watchdog.rules"
 WATCHDOG_UNIT = "pgha-watchdog.service"
 # Debian's and Ubuntu's tools that install updates, and restart what uses them.
@@ -54,6 +55,9 @@ def configure(node: Node) -> Commands:
     if node.uses_pgbackrest and node.has_ordinary_postgres:
         logind = File(LOGIND, files.render("system/logind.conf.j2"))
         commands[logind] = "systemctl restart systemd-logind"  # sessions continue
+    if node.uses_pgbackrest:
+        locks = File(TMPFILES, files.render("system/tmpfiles.conf.j2"))
+        commands[locks] = f"systemd-tmpfiles --create {TMPFILES}"
     if node.is_postgres or node.is_haproxy:
         parameters = File(SYSCTL, files.render("system/sysctl.conf.j2", host=node.host))
         commands[parameters] = "" if node.in_container else f"sysctl -q -p {SYSCTL}"

@@ -91,7 +91,7 @@ def of(node: Node) -> dict[str, Traces]:
         HOST: Traces(
             (f"{UNITS}/pgha-*", "/usr/local/bin/pgha-*",
              "/usr/local/sbin/pgha-*", "/etc/ssh/ssh_config.d/*-pgha*", system.SYSCTL,
-             system.JOURNALD, system.LOGIND, system.WATCHDOG, *system.UPDATE_TOOLS,
+             system.JOURNALD, system.LOGIND, system.TMPFILES, system.WATCHDOG, *system.UPDATE_TOOLS,
              apt.NO_MAIN_CLUSTER.path, apt.PGDG_SOURCES),
             ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY, f"{home}/pgha-upgrade.log"),
         ),
