@@ -9,7 +9,13 @@ from .model import VERIFICATION, Finding
 SECONDS, LINES = 600, 5000
 # Only the first severity of a line counts, and no indented line: a statement may quote an error.
 LINE = re.compile(r"^(?!\s).{0,300}?\b([A-Z]+):  (?:\w{5}: )?(.{1,300})", re.MULTILINE)
-DAMAGE = f'Run `sudo systemctl restart {VERIFICATION}`. See "Data is damaged" in docs/damage.md.'
+DAMAGE = (
+    f"Verify it with `sudo systemctl restart {VERIFICATION}`."
+    ' See "The log reports damage" in docs/damage.md.'
+)
+# A client chooses the names in a line's prefix, even without a login, and the text of a RAISE. A
+# name with a line break can still forge an error, so findings from the log are only warnings.
+SECOND_SEVERITY = re.compile(r"\b(?:FATAL|ERROR|LOG):  ")
 # Kind, level, the start of the message, and what to do. Any client can cause those of the level
 # "ok", and most are retried. Only the match is shown: the rest of a line may contain data.
 ERRORS = (
@@ -48,8 +54,18 @@ def read(since: float, until: float) -> str:
     ).stdout  # fmt: skip
 
 
+def _messages(log: str) -> Iterator[str]:
+    """Yield the server's own errors. The log is reversed, so a CONTEXT precedes its message."""
+    is_raised = False
+    for level, text in LINE.findall(log):
+        if level in ("ERROR", "FATAL", "PANIC") and not (is_raised or SECOND_SEVERITY.search(text)):
+            yield text
+        if level not in ("DETAIL", "HINT"):
+            is_raised = level == "CONTEXT" and text.endswith(" at RAISE")
+
+
 def errors(log: str) -> Iterator[Finding]:
-    messages = [text for level, text in LINE.findall(log) if level in ("ERROR", "FATAL", "PANIC")]
+    messages = [*_messages(log)]
     for kind, level, pattern, advice in ERRORS:
         matches = [match[0] for match in map(re.compile(pattern).match, messages) if match]
         for text in dict.fromkeys(matches):
