@@ -60,6 +60,7 @@ postgresql_parameters = {
     "hot_standby_feedback": "on",           # VACUUM keeps rows that queries on replicas still need
     "log_checkpoints": "on",
     "log_lock_waits": "on",
+    "log_replication_commands": "on",       # they can copy all data
     "log_min_duration_statement": "1s",     # log slow statements,
     "log_parameter_max_length": 0,          # but not the values of their parameters
     "track_io_timing": "on",
