@@ -64,6 +64,15 @@ def test_each_alert_links_to_an_entry() -> None:
     assert [link for link in links if link[1] not in anchors[link[0]]] == []
 
 
+def test_each_row_of_who_can_reach_what_names_tests_that_exist() -> None:
+    section = (ROOT / "docs/security.md").read_text().partition("## Who can reach what")[2]
+    rows = re.findall(r"^\| .+ \| (.*) \|$", section.partition("\n## ")[0], re.MULTILINE)[1:]
+    sources = "".join(path.read_text() for path in (ROOT / "tests").rglob("test_*.py"))
+    tests = {f"`{name}`" for name in re.findall(r"^def (test_\w+)", sources, re.MULTILINE)}
+    assert len(rows) > 10
+    assert {name for row in rows for name in row.split("<br>")} - tests == set()
+
+
 def test_the_site_lists_every_page() -> None:
     text = (ROOT / "zensical.toml").read_text()
     tomllib.loads(text)

@@ -6,6 +6,7 @@ import pytest
 
 from facts.postgresql import PoolerAccess
 from operations.pgbouncer import ACCESS, is_granted
+from pgha.secrets.scram import OF_NO_PASSWORD
 from tests.support.local_postgres import needs_postgres, running_server
 
 pytestmark = needs_postgres
@@ -48,6 +49,12 @@ def test_a_deploy_stops_temporary_objects_from_running_as_the_superuser(server, 
     assert is_granted(access(server))
     assert users_that_ran_it() == ""
     assert server.sql("SELECT rolname FROM pgbouncer.verifier('app')", "pgbouncer") == "app"
+
+
+def test_pgbouncer_gets_no_verifier_of_a_role_with_replication(server):
+    query = "SELECT rolpassword FROM pgbouncer.verifier('app')"
+    assert server.sql(GRANT + query) != OF_NO_PASSWORD
+    assert server.sql(f"ALTER ROLE app REPLICATION; {query}") == OF_NO_PASSWORD
 
 
 def test_a_changed_search_path_is_noticed(server):
