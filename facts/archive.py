@@ -4,10 +4,11 @@ import json
 import shlex
 from typing import Any, TypedDict
 
-from pyinfra.api import QuoteString, StringCommand
+from pyinfra.api import StringCommand
 from typing_extensions import override
 
 from facts import Fact
+from pgha.postgres import session
 
 # Two statements, because only before the switch is the name of the ending segment known.
 WRITE = "select pg_walfile_name(pg_logical_emit_message(true, 'pgha', 'check'))"
@@ -23,11 +24,10 @@ class SwitchedWal(Fact[str | None]):
     @override
     def command(self, psql: str, port: int) -> StringCommand:
         return StringCommand(
-            # Does not wait for a synchronous standby, which may be missing.
-            "cd / && export PGOPTIONS='-c synchronous_commit=local' &&"
             # A frozen server accepts connections but never answers.
-            " { query() { timeout 15 runuser -u postgres --", QuoteString(psql), "-XAtq -p",
-            QuoteString(str(port)), '-c "$1" 2>/dev/null; };',
+            "cd / && { query() { timeout 15",
+            # Does not wait for a synchronous standby, which may be missing.
+            session.psql(psql, port, synchronous_commit="local"), '-c "$1" 2>/dev/null; };',
             'case "$(query "select pg_is_in_recovery()")" in'
             f" f) query {shlex.quote(WRITE)} && query {shlex.quote(SWITCH)} >/dev/null"
             " || echo unknown;; t) echo replica;; *) echo unknown;; esac; }",
@@ -121,8 +121,7 @@ class WalQueue(Fact[ArchiveBacklog | None]):
             f"cd / && grep -HsE '^[[:space:]]*{LIMIT}[[:space:]]*=' {CONFIGS};"
             f" runuser -u postgres -- sh -c {shlex.quote(ERROR)};"
             # A frozen server accepts connections but never answers.
-            " timeout 15 runuser -u postgres --", QuoteString(psql),
-            "-XAtq -p", QuoteString(str(port)),
+            " timeout 15", session.psql(psql, port),
             f"-c {shlex.quote(' '.join(QUERY.split()))} 2>/dev/null || echo null",
         )  # fmt: skip
 

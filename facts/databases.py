@@ -8,10 +8,11 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from facts.each_database import environment
+from facts.each_database import reading_psql
 from facts.postgresql import Query
 from pgha.databases.privileges import Grant
 from pgha.databases.server_state import ServerState
+from pgha.postgres import session
 from pgha.systems.logs import Cause
 
 # One psql session reads all databases. Verifiers stay on the host: their salt and hash are enough
@@ -136,9 +137,7 @@ class ServerObjects(Fact[ServerState | None]):
         )
         return StringCommand(
             "cd / && if test -x", QuoteString(psql), "; then printf %s", QuoteString(script),
-            f"| {environment(psql)} runuser -u postgres --", QuoteString(psql),
-            "-XAtq -v ON_ERROR_STOP=1 -p", QuoteString(str(port)),
-            "2>/dev/null || echo null; else echo null; fi",
+            "|", reading_psql(psql, port), "2>/dev/null || echo null; else echo null; fi",
         )  # fmt: skip
 
     @override
@@ -168,9 +167,8 @@ class StatementError(Fact[Cause]):
         settings = ["SET LOCAL lock_timeout = '10s';", "SET LOCAL lc_messages = 'C';"]
         script = "\n".join(["BEGIN;", *settings, *statements, "ROLLBACK;"])
         return StringCommand(
-            "cd / && printf '%s\\n'", QuoteString(script), "| runuser -u postgres --",
-            QuoteString(psql), "-XAtq -v ON_ERROR_STOP=1 -p", QuoteString(str(port)),
-            "2>&1 >/dev/null || true",
+            "cd / && printf '%s\\n'", QuoteString(script), "|", session.psql(psql, port),
+            "-v ON_ERROR_STOP=1 2>&1 >/dev/null || true",
         )  # fmt: skip
 
     @override

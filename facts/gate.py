@@ -7,6 +7,7 @@ from typing_extensions import override
 
 from agents.early_failover.status import BLOCKED, FAILING, UNIT
 from facts import Fact
+from pgha.postgres import session
 
 CONFIRMING = (
     "SELECT host(client_addr), application_name FROM pg_stat_replication"
@@ -44,8 +45,8 @@ class GateState(Fact[Gate | None]):
     @override
     def command(self, psql: str, port: int) -> StringCommand:
         return StringCommand(
-            f"systemctl show -p ActiveState -p StatusText {UNIT}; cd / && runuser -u postgres --",
-            QuoteString(psql), f"-XAtq -F ' ' -p {port} -d connect_timeout=2 -c",
+            f"systemctl show -p ActiveState -p StatusText {UNIT}; cd / &&",
+            session.psql(psql, port), "-F ' ' -d connect_timeout=2 -c",
             QuoteString(CONFIRMING), "2>/dev/null || true",
         )  # fmt: skip
 

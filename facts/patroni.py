@@ -11,6 +11,7 @@ from facts import DOWN, Fact
 from facts.as_owner import AS_OWNER
 from facts.files import in_past
 from pgha.hosts import DELAYED, REPORTS
+from pgha.postgres import session
 from pgha.safety import PatroniMember, lowers
 from pgha.systems.extensions import only_adds_statements
 from pgha.tls import PATRONI_CURL
@@ -243,8 +244,7 @@ class AppliedConfiguration(_RestApi[Applied | None]):
             "; for file in", QuoteString(patroni_config), QuoteString(f"{data_dir}/pg_hba.conf"),
             QuoteString(f"{data_dir}/postgresql.conf"),
             '; do read_json as_owner stat -c %.Y "$file"; done; date +%s.%N',
-            "; read_json runuser -u postgres --", QuoteString(psql), "-XAtq -p",
-            QuoteString(str(port)), "-c", QuoteString(APPLIED_QUERY),
+            "; read_json", session.psql(psql, port), "-c", QuoteString(APPLIED_QUERY),
         )  # fmt: skip
 
     @override

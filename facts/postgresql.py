@@ -13,6 +13,7 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.each_database import EachDatabase
+from pgha.postgres import session
 from pgha.postgres.requirements import DataNeeds
 
 T = TypeVar("T")
@@ -32,8 +33,7 @@ class Query(Fact[T]):
         settings = [QuoteString(f"{name}={value}") for name, value in variables.items()]
         return StringCommand(
             "cd / && if test -x", QuoteString(psql), "; then echo",
-            QuoteString(" ".join(self.query.split())),
-            "| runuser -u postgres --", QuoteString(psql), "-XAtq -p", QuoteString(str(port)),
+            QuoteString(" ".join(self.query.split())), "|", session.psql(psql, port),
             *(word for setting in settings for word in ("-v", setting)),
             "2>/dev/null || echo null; else echo null; fi",
         )  # fmt: skip

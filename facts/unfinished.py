@@ -10,6 +10,7 @@ from facts import Fact
 from facts.as_owner import AS_OWNER
 from facts.membership import LEAVING
 from facts.upgrades import MajorProgress
+from pgha.postgres import session
 from pgha.procedures.adopt import NOT_ADOPTED
 from pgha.procedures.states import Work
 from pgha.procedures.upgrade.major import WORK, UpgradeState
@@ -66,8 +67,8 @@ class OpenImports(Fact[dict[str, bool]]):
         query = " ".join(_OPEN_IMPORTS.format(IMPORTS, literal(cluster)).split())
         script = f"SELECT {literal(query)} WHERE to_regclass('{IMPORTS}') IS NOT NULL \\gexec"
         return StringCommand(
-            f"cd / && printf '%s\\n' {shlex.quote(script)} | timeout 2 runuser -u postgres --"
-            f" psql -XAtq -p {port} 2>/dev/null || true"
+            f"cd / && printf '%s\\n' {shlex.quote(script)} | timeout 2"
+            f" {session.psql('psql', port)} 2>/dev/null || true"
         )
 
     @override

@@ -60,10 +60,12 @@ class UpgradableServer(Query[ServerToUpgrade | None]):
 SELECT json_build_object(
     'system', (SELECT system_identifier::text FROM pg_control_system()),
     'parameters', (SELECT json_agg(DISTINCT name) FROM pg_file_settings WHERE name NOT LIKE '%.%'),
-    'planner', (SELECT coalesce(json_agg(format('%s = %L', name, setting)), '[]') FROM pg_settings
-                WHERE source <> 'default' AND (category LIKE 'Query Tuning%' OR name IN (
-                    'work_mem', 'hash_mem_multiplier', 'max_parallel_workers_per_gather',
-                    'search_path', 'max_connections', 'max_locks_per_transaction'))),
+    'planner', (SELECT coalesce(json_agg(format('%s = %L', name, setting)), '[]') FROM (
+        SELECT name, setting FROM pg_settings
+        WHERE source <> 'default' AND (category LIKE 'Query Tuning%' OR name IN (
+            'work_mem', 'hash_mem_multiplier', 'max_parallel_workers_per_gather',
+            'max_connections', 'max_locks_per_transaction'))
+        UNION ALL SELECT name, setting FROM pg_file_settings WHERE name = 'search_path') own),
     'idle_slots', (SELECT coalesce(json_agg(slot_name), '[]') FROM pg_replication_slots
                    WHERE slot_type = 'logical' AND NOT active),
     'replication', ARRAY(

@@ -162,7 +162,8 @@ pgbackrest_verify_schedule = "Wed 03:00"    # This check reads and verifies all 
 pgbackrest_restore_test_schedule = "Sat 03:00"
 # Restore tests need space for a copy of all data in this directory.
 pgbackrest_restore_test_path = "/data/pgha-restore-test"
-# Restore tests run this query in the first database. Example: "SELECT count(*) > 1000 FROM orders".
+# Restore tests run this query in the first database, as its owner.
+# Example: "SELECT count(*) > 1000 FROM orders".
 pgbackrest_restore_test_query = ""
 pgbackrest_restore_test_expected = ""       # The test fails if the query returns anything else.
 # The checks write their results to this directory, for node_exporter.

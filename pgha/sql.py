@@ -4,19 +4,13 @@ import re
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from pgha.text import printable
+
 # Where statements run that concern no single database.
 SHARED = "postgres"
 # The names of what an import creates for itself begin with this.
 IMPORT_PREFIX = "pgha_import_"
 DRILL_TABLE = "pgha_drill"
-
-
-def own_session(version: int) -> str:
-    """Return PGOPTIONS with which a database's parameters for applications do not apply."""
-    return (
-        "-c role=none -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0"
-        + (" -c transaction_timeout=0" if version >= 17 else "")
-    )
 
 
 class Statement(NamedTuple):
@@ -33,7 +27,8 @@ class Statement(NamedTuple):
     def text(self) -> str:
         """The summary, or the statement without the password."""
         place = "" if self.database == SHARED else f"{self.database}: "
-        return place + (self.summary or re.sub(r"(PASSWORD) '[^']*'", r"\1 '…'", self.sql))
+        text = self.summary or re.sub(r"(PASSWORD) '[^']*'", r"\1 '…'", self.sql)
+        return printable(place + text)
 
 
 def name_of(name: str) -> str:

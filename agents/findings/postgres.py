@@ -20,6 +20,8 @@ OPTIONS = {
     "DateStyle": "ISO", "IntervalStyle": "postgres", "TimeZone": "UTC", "lc_messages": "C",
     "jit": "off", "max_parallel_workers_per_gather": "0", "timescaledb.disable_load": "on",
     "log_statement": "none", "log_min_duration_statement": "-1", "pg_stat_statements.track": "none",
+    "default_transaction_read_only": "off", "idle_in_transaction_session_timeout": "0",
+    "local_preload_libraries": "", "array_nulls": "on", "quote_all_identifiers": "off",
 }  # fmt: skip
 SINCE_17 = {"event_triggers": "off", "transaction_timeout": "0"}
 CONNECT_SECONDS, SCRIPT_SECONDS = 5, 60

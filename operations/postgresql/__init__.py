@@ -6,7 +6,7 @@ The primary receives passwords as SCRAM verifiers, over its local socket.
 from collections.abc import Sequence
 
 from pyinfra import host
-from pyinfra.api import QuoteString, StringCommand
+from pyinfra.api import StringCommand
 
 from facts.archive import SwitchedWal
 from facts.postgresql import StoredVerifiers, Verifiers
@@ -14,9 +14,10 @@ from operations import Commands, operation, run
 from operations.util.reading import read
 from operations.util.wait import look_at, wait_until
 from pgha.cluster import Node
+from pgha.postgres import session
 from pgha.secrets import Secrets
 from pgha.secrets.scram import is_verifier_of, verifier
-from pgha.sql import name_of, own_session
+from pgha.sql import name_of
 
 # Keep the statements out of PostgreSQL's log and statistics, since they contain verifiers.
 LOG_NOTHING = (
@@ -84,15 +85,14 @@ def sql(node: Node, statements: Sequence[str]) -> StringCommand:
 
     It stops before the first statement if the server does not belong to this cluster.
     """
-    name, options = node.cluster.general.name, own_session(node.cluster.postgresql.version)
+    name, server = node.cluster.general.name, node.cluster.postgresql
     require_cluster = (
         f"DO $$BEGIN IF current_setting('cluster_name') <> '{name}' THEN"
         f" RAISE 'the PostgreSQL on this host does not belong to cluster {name}'; END IF; END$$;"
     )
     return StringCommand(
-        f"cd / && PGOPTIONS='{options}' runuser -u postgres --",
-        QuoteString(node.platform.psql), "-XAtq -v ON_ERROR_STOP=1 -p",
-        QuoteString(str(node.cluster.postgresql.port)),
+        "cd / &&", session.psql(node.platform.psql, server.port, server.version),
+        "-v ON_ERROR_STOP=1",
         _stdin="\n".join([*LOG_NOTHING, require_cluster, *statements]),
     )  # fmt: skip
 

@@ -18,18 +18,20 @@ from pgha.databases import existing_objects, installed_extensions, slots
 from pgha.databases.server_state import ServerState
 from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.postgres import patroni_config
+from pgha.postgres import patroni_config, session
 from pgha.secrets import Secrets
 from pgha.settings.databases import Objects, absent, present
 from pgha.sql import SHARED, Statement
 from pgha.systems import extensions
 from pgha.tasks import option
+from pgha.text import printable
 
 # PostgreSQL cannot copy a template that has a session, and PgBouncer keeps one after its client has
 # left. template0 has none, but lacks what the administrator has added to template1.
 FREE_TEMPLATE = (
     "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'template1';"
 )
+SCRIPTS = ("CREATE EXTENSION", "ALTER EXTENSION")
 
 changed_slots = per_run(dict[str, bool])
 """The replication slots that this run has created (True) or dropped (False)."""
@@ -64,13 +66,15 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
         declared = node.cluster.databases.items()
         changes += [slots.note(name, present(d.slots)) for name, d in declared if present(d.slots)]
     for note in _notes(node, wanted, state):
-        say(note)
+        say(printable(note))
     differing = databases.slot_differences(wanted, state)
     if not changes:
         host.noop("roles and databases are up to date")
         return
     for change in changes:
         say(change.text)
+    if any(c.sql.startswith(SCRIPTS) and c.database in state["databases"] for c in changes):
+        say(session.warning("the script of an extension"))
     yield postgresql.sql(node, _script(changes))
     changed_slots().update(dict.fromkeys(differing.new, True))
     changed_slots().update(dict.fromkeys(differing.dropped, False))
@@ -208,7 +212,7 @@ def _require_droppable(wanted: Objects, state: ServerState) -> None:
             )
     for role, names in databases.owned_objects(wanted, state).items():
         raise ClusterError(
-            f"cannot drop the role {role}, which owns objects in {', '.join(names)}",
+            f"cannot drop the role {role}, which owns objects in {printable(', '.join(names))}",
             f'Give them to another role with `REASSIGN OWNED BY "{role}" TO …` in each database.',
         )
 
@@ -218,16 +222,19 @@ def _script(changes: list[Statement]) -> list[str]:
     lines: list[str] = []
     current = SHARED
     for database, sql, _ in changes:
+        connect = f"\\connect -reuse-previous=on {session.dbname(database)}"
         if sql.startswith("ALTER EXTENSION"):
-            # TimescaleDB requires that this is the first statement of a session. The database's own
-            # search_path does no harm here: PostgreSQL replaces it for the extension's script.
-            lines += [f"\\connect {database}", sql]
+            # TimescaleDB requires that this is the first statement of a session.
+            lines += [connect, sql]
             current = ""
             continue
         if database != current:
-            # Extensions go to the first schema of search_path, which a database can change.
-            lines += [f"\\connect {database}", *postgresql.LOG_NOTHING, "SET search_path = public;"]
+            lines += [connect, *postgresql.LOG_NOTHING]
             current = database
+        if sql.startswith("CREATE EXTENSION"):
+            # It goes to the first schema of search_path, unless it names its own.
+            lines += ["SET search_path = public;", sql, "RESET search_path;"]
+            continue
         if sql.startswith("CREATE DATABASE"):
             lines.append(FREE_TEMPLATE)
         lines.append(sql)

@@ -10,6 +10,7 @@ from operations import sessions
 from pgha import PROJECT
 from pgha.cluster import SOCKET_DIR, Cluster
 from pgha.errors import ClusterError
+from pgha.postgres import session
 
 # Deploys do not install it on Enterprise Linux, where its package often lacks a dependency.
 PG_ACTIVITY = """command -v pg_activity >/dev/null && LC_ALL=C.UTF-8 exec pg_activity "$@"
@@ -35,13 +36,14 @@ OBSTACLES = {
         "Each member counts its own queries. Name the one that ran it: pgha top HOST --query ID.",
     ),
 }
+SAFE = ("env", f"PGOPTIONS={session.options(client_encoding='UTF8')}")
 OTHER_COLUMNS = 66  # their usual width in the list of queries
 
 
 def show_sessions(cluster: Cluster, name: str) -> None:
     """Run pg_activity on a member; without a terminal, print its sessions once."""
     if sys.stdin.isatty() and sys.stdout.isatty():
-        sessions.execute(name, ["sh", "-c", PG_ACTIVITY, name, *_login(cluster), *HIDDEN])
+        sessions.execute(name, [*SAFE, "sh", "-c", PG_ACTIVITY, name, *_login(cluster), *HIDDEN])
     click.echo(_run(cluster, name, "sessions.sql"))
 
 
@@ -61,8 +63,8 @@ def _run(cluster: Cluster, name: str, script: str, *options: str) -> str:
     """Return the output of psql, which escapes the control characters in users' text."""
     width = max(shutil.get_terminal_size((150, 0)).columns - OTHER_COLUMNS, 30)
     words = [
-        "env", "PGCLIENTENCODING=UTF8", "PGOPTIONS=-c search_path=pg_catalog", "psql", "-Xq",
-        *_login(cluster), "--set=ON_ERROR_STOP=1", f"--set=width={width}", *options,
+        *SAFE, "psql", "-Xq", *_login(cluster), "--set=ON_ERROR_STOP=1", f"--set=width={width}",
+        *options,
     ]  # fmt: skip
     process = sessions.start(name, words, stdout=PIPE)
     output, _ = process.communicate((PROJECT / "templates" / "top" / script).read_bytes())

@@ -15,6 +15,8 @@ from facts import MARK, USUAL
 from operations import sessions
 from operations.util.screen import Line
 from pgha.errors import ClusterError
+from pgha.postgres.session import GROUPS
+from pgha.sql import literal
 from pgha.text import size
 
 END = "pgha-end"
@@ -23,20 +25,22 @@ LOCK_TIMEOUT, DEADLOCK = "55P03", "40P01"  # SQLSTATE
 # Other sessions wait behind a lock that is not granted yet. Autovacuum gives way after a second.
 LOCK_SECONDS = 2
 AGAIN = "Remove the cause, and run the same command again."
-# Values look the same on both sides, and no user's function replaces one of PostgreSQL.
-SETUP = r"""
+# Values look the same on both sides, and no user's function replaces one of PostgreSQL. The source
+# of an import has an unknown version, so its connection cannot have all options.
+VALUES = {
+    **GROUPS["limits"], **GROUPS["code"], **GROUPS["formats"], "client_min_messages": "error",
+    "row_security": "off", "synchronous_commit": "on", "jit": "off", "TimeZone": "UTC",
+    "bytea_output": "hex",
+}  # fmt: skip
+SETUP = rf"""
 \set VERBOSITY verbose
 \set SHOW_CONTEXT never
 \pset null null
-\set excluded_schemas {}
-\set excluded_extensions {}
-SET client_encoding = UTF8; SET standard_conforming_strings = on; SET client_min_messages = error;
-SET search_path = pg_catalog; SET default_transaction_read_only = off; SET row_security = off;
-SET default_transaction_isolation = 'read committed'; SET synchronous_commit = on; SET jit = off;
-SET timezone = UTC; SET datestyle = ISO; SET intervalstyle = postgres; SET bytea_output = hex;
-SET extra_float_digits = 3; SET lc_monetary = 'C';
-SELECT set_config(name, '0', false) FROM pg_settings
-WHERE name IN ('idle_session_timeout', 'transaction_timeout');
+\set excluded_schemas {{}}
+\set excluded_extensions {{}}
+SET client_encoding = UTF8; SET search_path = pg_catalog;
+SELECT set_config(name, value, false) FROM pg_settings
+JOIN json_each_text({literal(json.dumps(VALUES))}) ON key = name WHERE context = 'user';
 """
 # Servers log the text of a statement, and show it in pg_stat_activity, but not its parameters. An
 # error would quote the statement in its context, so the handler raises the message alone.

@@ -27,6 +27,7 @@ from operations.util import reading
 from operations.util.errors import readable
 from operations.util.screen import say
 from pgha import PROJECT
+from pgha.postgres import session
 
 # A service starts right after its file is written, and `ps` truncates ages to whole seconds.
 ROUNDED_SECONDS = 1
@@ -62,13 +63,15 @@ class Directory:
 
 @cache
 def _templates() -> Environment:
-    return Environment(  # noqa: S701  # configuration files are not HTML
+    templates = Environment(  # noqa: S701  # configuration files are not HTML
         loader=FileSystemLoader(TEMPLATES),
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
         keep_trailing_newline=True,
     )
+    templates.globals["session"] = session
+    return templates
 
 
 def render(template: str, **values: Any) -> str:

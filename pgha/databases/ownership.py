@@ -74,7 +74,7 @@ def give_database(database: str, old: str, new: str) -> Iterator[Statement]:
     yield give(database, old, new)
     if old == "postgres":
         yield Statement(
-            database, _run_each(f"{_GRANTED} UNION ALL {_DEFAULTS}".format(new=literal(new))),
+            database, _run_each(f"{_GRANTED} UNION ALL {_DEFAULTS}", new=literal(new)),
             f'GRANT … TO {name_of(new)}, for the privileges and default privileges of "postgres"',
         )  # fmt: skip
 
@@ -87,17 +87,16 @@ def give(database: str, old: str, new: str, schema: str = "") -> Statement:
     + schema: only those in this schema
     """
     only = f"place = {literal(name_of(schema))}::regnamespace" if schema else "true"
-    owned = _OWNED.format(old=f"{literal(name_of(old))}::regrole", new=literal(new), only=only)
+    sql = _run_each(_OWNED, old=f"{literal(name_of(old))}::regrole", new=literal(new), only=only)
     where = f" in schema {name_of(schema)}" if schema else ""
     summary = f"ALTER … OWNER TO {name_of(new)}, for all that {name_of(old)} owns{where}"
-    return Statement(database, _run_each(owned), summary)
+    return Statement(database, sql, summary)
 
 
-def _run_each(query: str) -> str:
+def _run_each(query: str, **values: str) -> str:
     """Return SQL that runs the statements that a query returns."""
-    return (
-        "DO $$ DECLARE item text; BEGIN"
-        # With the database's own search_path, its owner could replace PostgreSQL's functions.
-        " SET LOCAL search_path = pg_catalog; SET LOCAL lock_timeout = '10s';"
-        f" FOR item IN {' '.join(query.split())} LOOP EXECUTE item; END LOOP; END $$;"
+    body = (
+        "DECLARE item text; BEGIN SET LOCAL lock_timeout = '10s';"
+        f" FOR item IN {' '.join(query.split()).format(**values)} LOOP EXECUTE item; END LOOP; END"
     )
+    return f"DO {literal(body)};"  # a role's name can contain $$

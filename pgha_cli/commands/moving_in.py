@@ -53,6 +53,8 @@ def import_database(
     cluster = enter(" ".join(["import", *chosen]), not yes)
     try:
         primary = actions.primary_of(cluster)
+        if not (steps["finish"] or steps["cancel"]):
+            actions.warn_of_code(asks=bool(login))
         if login:
             new = State(cluster.general.name, database or login["dbname"], login, dump)
             new.excluded_schemas, new.excluded_extensions = [*exclude_schema], [*exclude_extension]

@@ -38,6 +38,13 @@ def test_a_dry_run_restores_nothing(secrets_file: Path) -> None:
     assert "is done" not in run.output
 
 
+def test_the_name_of_a_database_is_neither_a_path_nor_a_connection(secrets_file: Path) -> None:
+    run = restore("-y", "-vvv", secrets=secrets_file, target=TARGET, database="../a $b=c")
+    assert run.code == 0, run.stderr
+    assert "/dumps/___a__b_c-" in run.output
+    assert ".dump postgresql:///..%2Fa%20%24b%3Dc restored_" in run.output
+
+
 REFUSED: dict[str, tuple[dict[str, str], list[str]]] = {
     "no target": ({"tables": "orders"}, ["no recovery target", "a time with its zone"]),
     "in the future": ({"target": "2026-03-01 12:00:01Z", "tables": "x"}, ["is in the future"]),
@@ -48,10 +55,6 @@ REFUSED: dict[str, tuple[dict[str, str], list[str]]] = {
     "SQL injection": (
         {"target": TARGET, "tables": "x; DROP TABLE y"},
         ["cannot restore a table named"],
-    ),
-    "database with a space": (
-        {"target": TARGET, "database": "a b"},
-        ["cannot restore a database named 'a b'"],
     ),
     "load a whole database": (
         {"target": TARGET, "load": "yes"},

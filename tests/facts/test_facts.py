@@ -36,13 +36,14 @@ from pgha.deploy.record import Record
 from pgha.procedures.restore.pitr import Archive, Backup
 from tests.support.clusters import APP_PASSWORD, ROOT
 from tests.support.local_facts import read
+from tests.support.sessions import shortened
 
 FOLDER = Path(__file__).parent / "cases"
 
 
 def _without_definitions(command: StringCommand) -> str:
-    """Return a command without the definition of the shell function as_owner."""
-    return str(get_command_string(command)).replace(AS_OWNER, "")
+    """Return a command with short options, and without the definition of as_owner."""
+    return shortened(str(get_command_string(command))).replace(AS_OWNER, "")
 
 
 pyinfra_testing.facts.get_command_string = _without_definitions

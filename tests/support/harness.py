@@ -63,6 +63,7 @@ from pgha.systems.logs import Cause
 from pgha.systems.platforms import Platform
 from tests.support import fact_values
 from tests.support.clusters import DEFAULTS, SECRETS, STAGES, cluster_with
+from tests.support.sessions import shortened
 
 PLATFORMS = {
     "debian": Platform("debian", "trixie", 18),
@@ -114,7 +115,7 @@ def line_of(command: StringCommand) -> str:
     """
     line = get_command_string(command)
     assert isinstance(line, str), "`ps` would show the secret in this command line"
-    line = line.replace(IMPORT_KEY, "")
+    line = shortened(line).replace(IMPORT_KEY, "")
     line = re.sub(" +", " ", line.replace(AS_OWNER, "").replace("as_owner ", "")).strip()
     line = re.sub(r"(?<=/lib/pgha/)(\w+)-[0-9a-f]{12}", r"\1-DIGEST", line)
     if match := WRITE.match(line):

@@ -68,8 +68,10 @@ echo a dump >"$2"
 """
 PSQL = r"""#!/bin/sh
 case "$*" in
-    *'-d app -c SELECT'*) echo 1000 ;;
-    *'-d app'*) cat >>moved; ! grep -q nothing moved ;;
+    *regclass*) echo "$*" >>moved; ! grep -q nothing moved && echo 16400 ;;
+    *'-U app -d app -c SELECT'*) echo 1000 ;;
+    *'-d app -c SELECT'*) echo 'as the superuser' ;;
+    *'-d app'*) cat >>moved ;;
     *pg_last_wal_replay_lsn*) cat reached ;;
     *pg_last_xact_replay_timestamp*) echo 1736125300 ;;
     *) echo 1000 ;;
@@ -255,8 +257,9 @@ def test_tables_are_dumped_from_a_copy_at_the_target(restore_test: RestoreTest) 
     options = (restore_test.folder / "dumped").read_text()
     assert "-n restored_1 --section=pre-data --section=data --no-owner" in options
     moved = (restore_test.folder / "moved").read_text()
-    assert "'public.orders'::regclass UNION" in moved
-    assert "'items'::regclass UNION" in moved
+    assert "'public.orders'::pg_catalog.regclass" in moved
+    assert "'items'::pg_catalog.regclass" in moved
+    assert moved.count("SELECT 16400::regclass UNION") == 2
     assert "DO $$\n" in moved
     assert "CREATE TABLE restored_1.pgha_large_objects" in moved
     assert [path.name for path in restore_test.work.iterdir()] == ["dumps"], (

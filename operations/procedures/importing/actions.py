@@ -9,8 +9,10 @@ from operations import sessions
 from operations.procedures.importing import address, dump, end, start, status, subscription, switch
 from operations.procedures.importing.move import END_FORMER, Move, Primary, State
 from operations.procedures.psql import Tools
+from operations.util.screen import tell, warn
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
+from pgha.postgres import session
 from pgha.text import some
 
 DIFFERENT = 3  # as for `pgha drift`
@@ -25,6 +27,15 @@ def primary_of(cluster: Cluster) -> Primary:
         )
     node = sessions.primary()
     return Primary(cluster, Tools(node.name, node.platform.postgresql_bin))
+
+
+def warn_of_code(asks: bool) -> None:
+    """Warn before a step that creates or reads tables; even a preview creates them."""
+    text = session.warning("An import")
+    if asks:
+        warn(text)
+    else:
+        tell(f"Warning: {text}.")
 
 
 def login(source: str) -> dict[str, str]:

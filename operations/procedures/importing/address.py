@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from urllib.parse import unquote
 
 from pgha.errors import ClusterError
+from pgha.postgres import session
 
 HINT = (
     "Use postgresql://USER@HOST:PORT/DATABASE, or 'host=… user=… dbname=…'. In a URL, write"
@@ -19,10 +20,11 @@ HOST = re.compile(r"(?:\[([^]]+)]|([^:]*))(?::(\d*))?")
 PAIR = re.compile(r"\s*(\w+)\s*=\s*(?:'((?:[^'\\]|\\.)*)'|((?:[^\s'\\]|\\.)+))\s*", re.DOTALL)
 # These would appear in the arguments of psql, or name a file that a new database host lacks.
 REFUSED = ("sslpassword", "oauth_client_secret", "scram_client_key", "service", "passfile")
+OLDEST = 12
 # Timeouts of the role or the database would end a long copy.
-NO_TIMEOUTS = "-c statement_timeout=0 -c lock_timeout=0 -c idle_in_transaction_session_timeout=0"
+NO_LIMITS = session.options(OLDEST, "limits")
 # Amounts of money travel as text, whose format depends on the locale.
-FOR_COPIES = f"{NO_TIMEOUTS} -c lc_monetary=C"
+FOR_COPIES = f"{NO_LIMITS} -c lc_monetary=C"
 # A server that has disappeared is noticed within a minute.
 DEFAULTS = {
     "connect_timeout": "10", "keepalives_idle": "20", "keepalives_interval": "10",
@@ -72,11 +74,7 @@ def _of_pairs(text: str) -> dict[str, str]:
 def conninfo(values: Mapping[str, str], options: str = FOR_COPIES) -> str:
     """Return a connection string for libpq, with what every connection of an import needs."""
     options = f"{values.get('options', '')} {options}".strip()
-    escaped = {
-        key: re.sub(r"['\\]", r"\\\g<0>", value)
-        for key, value in {**DEFAULTS, **values, "options": options}.items()
-    }
-    return " ".join(f"{key}='{value}'" for key, value in escaped.items())
+    return session.conninfo({**DEFAULTS, **values, "options": options})
 
 
 def without_password(values: Mapping[str, str]) -> dict[str, str]:

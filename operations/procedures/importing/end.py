@@ -3,7 +3,7 @@
 import click
 
 from operations.procedures.importing import fence, replication, schema
-from operations.procedures.importing.move import END_FORMER, Move
+from operations.procedures.importing.move import END_FORMER, EXEMPTIONS, Move
 from operations.procedures.psql import SessionError
 from operations.util import manual
 from operations.util.screen import confirm, step
@@ -30,10 +30,8 @@ def finish(move: Move) -> None:
     with step("clean up the cluster"):
         replication.unpublish(cluster)
         fence.remove(cluster)
-        database = name_of(state.database)
-        cluster.session.run(
-            f"ALTER ROLE postgres IN DATABASE {database} RESET default_transaction_read_only"
-        )
+        reset = f"ALTER ROLE postgres IN DATABASE {name_of(state.database)} RESET"
+        cluster.session.run(";".join(f"{reset} {name}" for name in EXEMPTIONS))
         _forget(move)
     click.echo(f"\nThe import of {state.database} is finished.")
     if has_source:

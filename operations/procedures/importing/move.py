@@ -12,6 +12,7 @@ from operations.procedures.importing import address
 from operations.procedures.psql import LOCK_TIMEOUT, Session, SessionError, Tools
 from pgha.cluster import SOCKET_DIR, Cluster
 from pgha.errors import ClusterError
+from pgha.postgres.session import GROUPS, options
 from pgha.sql import IMPORT_PREFIX, SHARED, array, literal
 
 # In the database postgres, so that the state survives a failover together with the data.
@@ -21,11 +22,9 @@ BEGIN; SELECT pg_advisory_xact_lock(hashtext('{TABLE}'));
 CREATE SCHEMA IF NOT EXISTS pgha_import;
 CREATE TABLE IF NOT EXISTS {TABLE} (database text PRIMARY KEY, state jsonb NOT NULL); COMMIT
 """
-# The source's event triggers have been copied, and must not change the copy.
-AS_SUPERUSER = (
-    *LOG_NOTHING, "SET event_triggers = off;", "SET pg_stat_statements.track = none;",
-    "SET pgaudit.log = none;",
-)  # fmt: skip
+AS_SUPERUSER = (*LOG_NOTHING, "SET pgaudit.log = none;")
+# Parameters of postgres in the copy. The workers of a subscription have no options of a connection.
+EXEMPTIONS = {name: value for name, value in GROUPS["limits"].items() if value}
 # The sessions of a run that was killed may still be at work.
 END_FORMER = (
     "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
@@ -85,10 +84,11 @@ class Primary:
         self.session = self.connect(SHARED)
 
     def conninfo(self, database: str, application: str = "pgha") -> str:
-        port = str(self.cluster.postgresql.port)
-        return address.conninfo(
-            {"host": SOCKET_DIR, "port": port, "dbname": database, "application_name": application}
-        )
+        server = self.cluster.postgresql
+        login = {"host": SOCKET_DIR, "port": str(server.port), "application_name": application}
+        # search_paths.sql reads the database's search_path. Sessions and pg_dump set their own.
+        safe = options(server.version, *GROUPS, search_path=None)
+        return address.conninfo({**login, "dbname": database}, safe)
 
     def connect(self, database: str, application: str = "pgha", setup: str = "") -> Session:
         conninfo = self.conninfo(database, application)
@@ -145,7 +145,7 @@ class Move:
         self.application = application = application or state.name
         self.password = state.source.get("password", "")
         self.login = {**address.without_password(state.source), "application_name": application}
-        conninfo = address.conninfo(self.login, address.NO_TIMEOUTS)
+        conninfo = address.conninfo(self.login, address.NO_LIMITS)
         excluded = (  # variables of psql, for the queries in templates/import
             f"SELECT {array(state.excluded_schemas)} AS schemas,"
             f" {array(state.excluded_extensions)} AS extensions \\gset excluded_\n"

@@ -20,8 +20,8 @@ WHERE datname ~ '^{TEMPORARY}\d+$' AND datname NOT IN (
     SELECT '{TEMPORARY}' || pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()) \gexec
 """
 START = Entry(
-    "SET client_encoding = UTF8; SET default_transaction_read_only = off; SET role = none;"
-    f" SET search_path = pg_catalog; SET client_min_messages = error; {' '.join(AS_SUPERUSER)}"
+    "SET client_encoding = UTF8; SET search_path = pg_catalog; SET client_min_messages = error;"
+    f" {' '.join(AS_SUPERUSER)}"
 )
 # A deploy may have created extensions and schemas in the empty copy. The dump would skip these
 # extensions, also if the source has them in another schema, and fail to create these schemas.

@@ -15,7 +15,8 @@ from operations.procedures.importing import (
     roles,
     trial,
 )
-from operations.procedures.importing.move import Move, Side, State
+from operations.procedures.importing.address import OLDEST
+from operations.procedures.importing.move import EXEMPTIONS, Move, Side, State
 from operations.procedures.importing.obstacles import Survey
 from operations.procedures.psql import SessionError
 from operations.util.screen import confirm, show, step
@@ -24,8 +25,6 @@ from pgha.errors import ClusterError
 from pgha.settings.databases import RESERVED_DATABASES, RESERVED_ROLES
 from pgha.sql import literal, name_of
 from pgha.text import count, every, size, some
-
-OLDEST = 12
 
 
 def announce(move: Move, is_preview: bool) -> None:
@@ -195,9 +194,9 @@ def create_database(move: Move) -> None:
         elif catalog.server(move.copy.session)["owner"] == "postgres":  # it was created by hand
             session.run(f"ALTER DATABASE {database} OWNER TO {owner}")
         session.run(";".join(roles.privileges(state.database, source, needed)))
-        if not state.is_dump:  # deploys still have to work in it
-            exempt = f"ALTER ROLE postgres IN DATABASE {database}"
-            session.run(f"{exempt} SET default_transaction_read_only = off")
+        if not state.is_dump:
+            exempt = f"ALTER ROLE postgres IN DATABASE {database} SET"
+            session.run(";".join(f"{exempt} {n} = {literal(v)}" for n, v in EXEMPTIONS.items()))
             session.run(fence.read_only(move.copy))
         durability, skipped = move.primary.cluster.general.durability, []
         for statement, is_safe in roles.parameters(

@@ -13,8 +13,9 @@ from operations.procedures.put_back import database, rows, tables
 from operations.procedures.put_back.copy import Database, on_primary, restored
 from operations.procedures.restore.source import BackupSource, archive_now
 from operations.procedures.restore.tables import suffix
-from operations.util.screen import tell
+from operations.util.screen import tell, warn
 from pgha.errors import ClusterError
+from pgha.postgres import session
 from pgha.procedures.restore.targets import Target
 from pgha.text import some
 
@@ -38,6 +39,7 @@ class Request:
 
 
 def restore(source: BackupSource, request: Request) -> None:
+    warn(session.warning("This restore"))
     node = sessions.member(source.host)
     live = on_primary(sessions.primary(), request.database)
     if not request.tables:

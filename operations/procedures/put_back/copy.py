@@ -19,19 +19,15 @@ from operations.util.screen import Line, step, tell
 from pgha import PROJECT
 from pgha.cluster import SOCKET_DIR, Node
 from pgha.errors import ClusterError
+from pgha.postgres.session import GROUPS, conninfo, options
 from pgha.procedures.restore.targets import Target
 from pgha.procedures.upgrade.major import at_version
-from pgha.sql import literal, own_session
+from pgha.sql import literal
 from pgha.systems.platforms import version_of
 from pgha.text import some
 
 READY = "the copy is ready"
 LAST_LINES = 10  # of a restore that has failed
-# Values look the same on both sides.
-OPTIONS = (
-    "-c idle_in_transaction_session_timeout=0 -c search_path=pg_catalog"
-    " -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3 -c lc_monetary=C"
-)
 
 
 def sql(name: str) -> str:
@@ -58,12 +54,11 @@ class Database:
 
     @property
     def conninfo(self) -> str:
-        name = self.name.replace("\\", "\\\\").replace("'", "\\'")
-        version = version_of(self.tools.bin)
-        options = f"{own_session(version)} {OPTIONS}"
-        if version >= 17:  # they would run their code as the superuser
-            options += " -c event_triggers=off"
-        return f"host={self.folder} port={self.port} dbname='{name}' options='{options}'"
+        values = {
+            "host": self.folder, "port": str(self.port), "dbname": self.name,
+            "options": options(version_of(self.tools.bin), *GROUPS),
+        }  # fmt: skip
+        return conninfo(values)
 
     @cached_property
     def session(self) -> Session:

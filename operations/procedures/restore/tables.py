@@ -24,6 +24,7 @@ from operations.util.reading import read
 from operations.util.screen import say
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.postgres import session
 from pgha.procedures.restore.pitr import find_path
 from pgha.procedures.restore.targets import TARGET_HINT, Target, parse_target
 from pgha.procedures.upgrade.major import at_version
@@ -38,7 +39,6 @@ PIPE = f"/run/{LOAD_UNIT}.password"
 READ_PIPE = 'IFS= read -r PGPASSWORD <"$0" && export PGPASSWORD && exec "$@"'
 # Names that need no quotes, neither in SQL nor in a shell.
 TABLE = re.compile(r"[a-z_][a-z0-9_]*(\.[a-z_][a-z0-9_]*)?")
-DATABASE = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]*")
 
 
 @dataclass(frozen=True)
@@ -110,22 +110,22 @@ def request_of_run(cluster: Cluster) -> TableRestore:
     load = options.load is not None
     if not options.target:
         raise ClusterError("no recovery target", TARGET_HINT)
-    _require_names(database, tables)
+    _require_names(tables)
     if load:
         _require_loadable(cluster, database, tables)
-    now = suffix()
+    now, stem = suffix(), re.sub(r"[^A-Za-z0-9_-]", "_", database)
     return TableRestore(
         target=options.target,
         database=database,
         tables=tables,
         recovery=recovery_to(selected_repository(cluster), parse_target(options.target)),
         schema=f"restored_{now}",
-        file=f"{cluster.pgbackrest.restore_test_path}/dumps/{database}-{now}.dump",
+        file=f"{cluster.pgbackrest.restore_test_path}/dumps/{stem}-{now}.dump",
         load=load,
     )
 
 
-def _require_names(database: str, tables: tuple[str, ...]) -> None:
+def _require_names(tables: tuple[str, ...]) -> None:
     for name in tables:
         if not TABLE.fullmatch(name):
             raise ClusterError(
@@ -133,11 +133,6 @@ def _require_names(database: str, tables: tuple[str, ...]) -> None:
                 "Use names such as tables=public.orders,items. For names with capitals or special"
                 " characters, use `pgha restore-table --put-back`, or dump the whole database.",
             )
-    if not DATABASE.fullmatch(database):
-        raise ClusterError(
-            f"cannot restore a database named {database!r}",
-            "Use a name of letters, digits, _ and -, such as database=app.",
-        )
 
 
 def _require_loadable(cluster: Cluster, database: str, tables: tuple[str, ...]) -> None:
@@ -159,9 +154,11 @@ def _require_loadable(cluster: Cluster, database: str, tables: tuple[str, ...]) 
 @operation("Dump the tables")
 def dump(node: Node, request: TableRestore) -> Commands:
     """Restore a temporary copy of the cluster, recover it to the target, and dump the tables."""
+    if request.load:
+        say(f"code in the tables will run as the owner of {request.database}")
     say(f"this may take long; `systemctl status {UNIT}` on {host.name} shows if it runs")
     arguments = [
-        request.file, request.database, request.schema, " ".join(request.tables),
+        request.file, session.dbname(request.database), request.schema, " ".join(request.tables),
         request.recovery.settings, str(request.recovery.size), *request.recovery.backups,
     ]  # fmt: skip
     last = read(LastRun, fresh=True, unit=UNIT)
@@ -210,6 +207,7 @@ def load(node: Node, secrets: Secrets, request: TableRestore) -> Commands:
         f"systemctl reset-failed {LOAD_UNIT} 2>/dev/null; rm -f {PIPE}"
         f" && mkfifo -m 600 {PIPE} && chown postgres {PIPE}"
         f" && systemd-run --quiet --no-block --unit {LOAD_UNIT} --uid postgres --gid postgres",
+        QuoteString(f"--setenv=PGOPTIONS={session.options(cluster.postgresql.version, 'limits')}"),
         "sh -c", QuoteString(READ_PIPE), PIPE,
         f"{node.platform.postgresql_bin}/pg_restore", "--single-transaction --exit-on-error",
         "--no-owner --no-privileges -d", QuoteString(connection), QuoteString(request.file),

@@ -173,9 +173,10 @@ def test_an_extension_is_updated_first_in_a_session() -> None:
     """TimescaleDB refuses to be updated after any other statement."""
     update = Statement("app", 'ALTER EXTENSION "timescaledb" UPDATE;')
     lines = _script([Statement("app", "SELECT 1;"), update, Statement("app", "SELECT 2;")])
-    assert lines[lines.index(update.sql) - 1] == "\\connect app"
+    connect = "\\connect -reuse-previous=on app"
+    assert lines[lines.index(update.sql) - 1] == connect
     after = lines[lines.index(update.sql) + 1 :]
-    assert (after[0], after[-1]) == ("\\connect app", "SELECT 2;")
+    assert (after[0], after[-1]) == (connect, "SELECT 2;")
 
 
 def test_a_restore_drops_nothing() -> None:

@@ -24,9 +24,11 @@ from operations.procedures import switchover
 from operations.procedures.restore import recover
 from operations.procedures.upgrade.major import members, trial, way_back
 from operations.util import selinux
+from operations.util.screen import warn
 from operations.util.wait import wait_for_all
 from pgha.cluster import Node
 from pgha.deploy.record import settings
+from pgha.postgres import session
 from pgha.procedures.upgrade.major import MajorPlan, at_version
 from pgha.secrets import Secrets
 from pgha.tasks import command
@@ -38,6 +40,7 @@ def try_on_copy(node: Node, version: int) -> None:
     """Test the upgrade on one host. No other host changes."""
     run.barrier("packages")
     if place.is_here(node):
+        warn(session.warning("pg_upgrade"))
         packages.deploy(at_version(node, version))
     run.barrier("test the upgrade")
     if place.is_here(node):

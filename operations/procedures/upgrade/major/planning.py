@@ -18,6 +18,7 @@ from operations.util.screen import confirm
 from pgha.cluster import Node
 from pgha.deploy.record import settings
 from pgha.errors import ClusterError
+from pgha.postgres import session
 from pgha.procedures.upgrade.major import (
     COMMITTED,
     MajorPlan,
@@ -129,6 +130,7 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
         ("undo", undo if plan.keeper else "only from a backup"),
     ]
     lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]
+    lines.append(f"Warning: {session.warning('pg_upgrade')}.")
     require_confirmation(cluster.general.name, lines)
     return plan
 

@@ -3,10 +3,10 @@ cluster:
 facts:
   ServerObjects: ready
 commands:
-- command: cd / && PGOPTIONS='-c role=none -c default_transaction_read_only=off -c statement_timeout=0 -c lock_timeout=0 -c transaction_timeout=0' runuser -u postgres -- /usr/lib/postgresql/18/bin/psql -XAtq -v ON_ERROR_STOP=1 -p 5432
+- command: cd / && env PGOPTIONS=SAFE_17 runuser -u postgres -- /usr/lib/postgresql/18/bin/psql -XAtq -p 5432 -v ON_ERROR_STOP=1
   stdin_has:
   - |
-    \connect app
+    \connect -reuse-previous=on app
     SET log_statement = 'none';
   - CREATE SCHEMA "sales" AUTHORIZATION "app";
 logs:
