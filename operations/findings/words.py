@@ -5,9 +5,12 @@ from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 from agents.findings.model import LEVELS, Finding, Report
+from pgha.postgres.session import dbname
 from pgha.text import VERBATIM
 
 SHOWN_PER_KIND = 3
+# Of the statements in a database, only these run no function of its owner as the caller.
+FOR_SUPERUSER = {"integrity", "job", "old_table", "view"}
 
 
 class Summary(NamedTuple):
@@ -34,8 +37,8 @@ def summary(reports: Mapping[str, Report], selects: Callable[[Finding], bool]) -
             names = ", ".join(members[each])
             problems.append(f"{names}{each.database and f', {each.database}'}: {each.problem}")
             is_primary = all(reports[name].is_primary for name in members[each])
-            psql = f"`{f'pgha psql {each.database}'.strip()}`" if is_primary else f"psql on {names}"
-            advice = f"{each.advice}, with {psql}:" if each.statement else each.advice
+            where = _session(each) if is_primary else f"with psql on {names}"
+            advice = f"{each.advice}, {where}:" if each.statement else each.advice
             statements[advice].append(each.statement)
         if more := len(findings[SHOWN_PER_KIND:]):
             problems.append(f"and {more:,} more of this kind")
@@ -44,6 +47,15 @@ def summary(reports: Mapping[str, Report], selects: Callable[[Finding], bool]) -
         lines = [VERBATIM + line for text in dict.fromkeys(texts) for line in text.splitlines()]
         hints += [advice, *lines] if advice else []
     return Summary(ordered[0].level if ordered else "ok", _text(problems), _text(hints))
+
+
+def _session(finding: Finding) -> str:
+    """Return how to run the statement of a finding on the primary."""
+    if not finding.database:
+        return "with `pgha psql`"
+    if finding.kind in FOR_SUPERUSER:
+        return f"with `pgha psql {dbname(finding.database)}`"
+    return f"logged in to {finding.database} as the table's owner, not as a superuser"
 
 
 def _text(lines: list[str]) -> str:
