@@ -1,5 +1,6 @@
 """Work on a running cluster."""
 
+import re
 from collections.abc import Sequence
 
 import click
@@ -7,6 +8,7 @@ import click
 from operations import sessions
 from operations.procedures import one_member
 from pgha.cluster import SOCKET_DIR
+from pgha.postgres.session import dbname
 from pgha_cli.command_line import (
     YES,
     command,
@@ -28,6 +30,8 @@ PASSED_ON = {"ignore_unknown_options": True, "allow_interspersed_args": False}
 def psql(replica: bool, database: str, arguments: Sequence[str]) -> None:
     """Open a session on the primary as the superuser. It accepts the options of psql.
 
+    In a database of an application, even a SELECT can run functions of its owner.
+
     \b
         pgha psql app
         pgha psql app -c "SELECT count(*) FROM orders"
@@ -36,8 +40,12 @@ def psql(replica: bool, database: str, arguments: Sequence[str]) -> None:
     cluster = enter("psql")
     if database.startswith("-"):  # an option of psql, without a database
         database, arguments = "postgres", (database, *arguments)
+    if not re.search(r"^postgres(ql)?://|\b(dbname|user) *=", database):  # no connection string
+        database = dbname(database)
     login = ("-h", SOCKET_DIR, "-p", str(cluster.postgresql.port), "-d", database)
-    sessions.execute(sessions.find_member(cluster, replica), ["psql", *login, *arguments])
+    # The history would keep the passwords in statements.
+    words = ["env", "PSQL_HISTORY=/dev/null", "psql", *login, *arguments]
+    sessions.execute(sessions.find_member(cluster, replica), words)
 
 
 @command(HEADING)
