@@ -73,7 +73,8 @@ def _leave_out(copy: Database, may_have_cron: bool) -> list[str]:
         FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
     """
     lines = [row["line"] for row in copy.session.rows(query)]
-    if not may_have_cron and copy.session.value("to_regclass('cron.job')"):
+    cron = "SELECT true FROM pg_extension WHERE extname = 'pg_cron'"
+    if not may_have_cron and copy.session.value(cron):
         objects = (
             "SELECT DISTINCT pg_describe_object(classid, objid, 0) line FROM pg_depend,"
             " pg_identify_object(classid, objid, 0) WHERE schema NOT IN ('cron', 'pg_toast')"
