@@ -1,6 +1,7 @@
 """Roles and databases that existed before the settings named them: adopt them, or refuse."""
 
 import hashlib
+import json
 from collections.abc import Mapping
 
 from pgha.databases.server_state import DatabaseState, RoleState, ServerState
@@ -8,6 +9,7 @@ from pgha.errors import ClusterError
 from pgha.secrets.scram import is_verifier_of
 from pgha.settings.databases import RESERVED_ROLES, Database, Objects, Role, Schema, absent, present
 from pgha.sql import name_of
+from pgha.text import printable
 
 
 def check(
@@ -45,9 +47,9 @@ def _check_owner(what: str, item: Database | Schema, current: str) -> None:
     """Refuse to replace an owner only because the settings name none."""
     if current not in (item.owner or current, "postgres") and "owner" not in item.model_fields_set:
         raise ClusterError(
-            f"the {what} exists and belongs to {current}, not to {item.owner}",
-            f'Add "owner": "{current}" to it in the settings. With another owner, its tables change'
-            " hands, too.",
+            f"the {what} exists and belongs to {printable(current)}, not to {item.owner}",
+            f'Add "owner": {json.dumps(current)} to it in the settings. With another owner, its'
+            " tables change hands, too.",
         )
 
 
