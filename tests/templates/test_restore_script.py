@@ -14,7 +14,10 @@ from typing import Any
 import pytest
 
 from operations.util import files
+from pgha.postgres.session import dbname
 from pgha.procedures.restore.targets import Target
+from pgha.sql import name_of
+from tests.support import tripwires
 from tests.support.local_postgres import BINARIES, needs_postgres
 
 pytestmark = needs_postgres
@@ -136,7 +139,7 @@ class Sandbox:
 def primary() -> Iterator[Sandbox]:
     """Row 1, backup one, row 2, the restore point "before row 3", backup two, row 3.
 
-    It has an enabled subscription and a job from the beginning.
+    It has an enabled subscription, a job and databases of tripwires from the beginning.
     """
     home = Path(tempfile.mkdtemp(prefix="pgha-"))
     made = Sandbox(home)
@@ -154,6 +157,14 @@ def primary() -> Iterator[Sandbox]:
         " AS 'BEGIN RAISE ''pg_cron can only be loaded via shared_preload_libraries''; END'",
         "CREATE TRIGGER invalidate AFTER UPDATE ON cron.job EXECUTE FUNCTION cron.fail()",
     )
+    for name, values in ((tripwires.DATABASE, tripwires.HOSTILE), ("plain", tripwires.MILD)):
+        objects = tripwires.OBJECTS.replace(tripwires.FILE, f"{home}/tripwires")
+        (home / "fill").write_text(
+            f"CREATE ROLE {name_of(name)}; CREATE DATABASE {name_of(name)} OWNER {name_of(name)};\n"
+            f"\\connect -reuse-previous=on {dbname(name)}\n"
+            + tripwires.as_owner(name, objects + tripwires.parameters(name, name, values))
+        )
+        made.sh(f"psql -Xq -v ON_ERROR_STOP=1 -h {home}/run -p 5999 -f fill")
     made.back_up("one")
     old_settings = home / "backups/one/postgresql.auto.conf"
     old_settings.write_text("archive_timeout = 30\nrecovery_target_time = '2000-01-01'\n")
@@ -288,6 +299,12 @@ def test_a_clone_writes_nothing_to_the_archive_and_runs_no_jobs(sandbox: Sandbox
     assert sandbox.query("SELECT subname, subenabled FROM pg_subscription") == "s|f"
     assert sandbox.query("SELECT active FROM cron.job") == "f"
     assert "pgha: disabled subscription s in postgres, job 1 in postgres\n" in sandbox.log
+
+
+def test_a_clone_runs_no_code_of_an_owner(sandbox: Sandbox) -> None:
+    assert sandbox.run("recover", config="/original.conf").startswith("0 ")
+    assert sandbox.run("promote", config="/original.conf").startswith("0 ")
+    assert not (sandbox.home / "tripwires").exists()
 
 
 def test_an_undo_promotes_the_old_data_to_an_unused_timeline(sandbox: Sandbox) -> None:

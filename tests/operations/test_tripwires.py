@@ -1,0 +1,182 @@
+"""Sessions of the superuser in a database full of its owner's code, on a real PostgreSQL."""
+
+import re
+import subprocess
+from functools import partial
+from importlib import import_module
+
+import pytest
+
+from facts.each_database import EachDatabase
+from operations.findings import OF_DATABASE, words
+from operations.postgresql.databases import _script
+from operations.util import files
+from pgha.agents.findings import postgres as agent
+from pgha.agents.findings.model import Report, Settings
+from pgha.databases import ownership
+from pgha.postgres import session
+from pgha.sql import Statement, name_of
+from pgha.tasks import TASKS
+from tests.support import tripwires
+from tests.support.clusters import ROOT
+from tests.support.local_postgres import needs_postgres, running_server
+from tests.support.tripwires import DATABASE, HOSTILE, OWNER, as_owner
+
+for _path in (ROOT / "facts").glob("[a-z]*.py"):
+    import_module(f"facts.{_path.stem}")
+FACTS = sorted(EachDatabase.__subclasses__(), key=lambda fact: fact.__name__)
+# The files that start psql without the options, and why they may.
+OWN_OPTIONS = {
+    "facts/findings.py": "PgBouncer's console",
+    "operations/pgbouncer.py": "PgBouncer's console",
+    "templates/pgbouncer/pgha-pause-pools.j2": "PgBouncer's console",
+    "facts/network.py": "an application's role",
+    "facts/old_host.py": "it reads all parameters, so it sets only search_path",
+    "facts/parameters.py": "a new, empty server",
+    "templates/patroni/pgha-pg-rewind.j2": "the role rewind_user",
+    "templates/pgbackrest/pgha-create-replica.j2": "the role replicator",
+    "templates/patroni/service.conf.j2": "only CHECKPOINT",
+}
+
+
+def test_every_task_runs_against_the_tripwires_or_has_a_reason():
+    others = [task for tasks in tripwires.ELSEWHERE.values() for task in tasks]
+    assert sorted([*{task for task, _ in tripwires.STEPS}, *others]) == sorted(TASKS)
+
+
+def test_the_manual_lists_the_unsafe_tasks():
+    text = (ROOT / "docs/security.md").read_text().partition("## Code of a database's owner")[2]
+    rows = [line for line in text.partition("\n## ")[0].splitlines() if line.startswith("| `pgha")]
+    for task in tripwires.UNSAFE:
+        assert any(all(word in row for word in task.split()) for row in rows), task
+
+
+def test_whatever_starts_psql_uses_the_options():
+    patterns = ("facts/*.py", "operations/**/*.py", "templates/*/*")
+    texts = {
+        str(path.relative_to(ROOT)): path.read_text(errors="replace")
+        for pattern in patterns
+        for path in ROOT.glob(pattern)
+        if path.is_file()
+    }
+    starters = {name for name, text in texts.items() if re.search(r"-X[Aq]", text)}
+    uses = re.compile(
+        r"session\.options|postgres(\.session)? import .*(session|GROUPS)|\.conninfo\("
+    )
+    assert {name for name in starters if not uses.search(texts[name])} == {*OWN_OPTIONS}
+
+
+def test_the_findings_have_all_safe_options():
+    """Programs on the hosts cannot import the table."""
+    own = {*agent.OPTIONS, *agent.SINCE_17}
+    assert {name for group in session.SAFE for name in session.GROUPS[group]} <= own
+
+
+class Tripwires:
+    """A server with the database of tripwires."""
+
+    def __init__(self, server):
+        self.server, self.file = server, server.home / "tripwires"
+        self.version = int((server.data / "PG_VERSION").read_text())
+        self.psql = session.psql(f"{server.bin}/psql", server.port, self.version)
+        role = name_of(OWNER)
+        server.sql(f"CREATE ROLE {role} LOGIN; CREATE DATABASE {name_of(DATABASE)} OWNER {role}")
+        objects = tripwires.OBJECTS.replace(tripwires.FILE, str(self.file))
+        self.sql(as_owner(OWNER, objects + tripwires.parameters(DATABASE, OWNER, HOSTILE)))
+
+    def shell(self, command, stdin=""):
+        environment = {**self.server.environment, "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
+        done = subprocess.run(
+            ["sh", "-c", command], input=stdin, env=environment, cwd="/", capture_output=True,
+            text=True,
+        )  # fmt: skip
+        assert done.returncode == 0, done.stderr
+        return done.stdout.splitlines()
+
+    def sql(self, statements, database=DATABASE):
+        return self.shell(
+            f"{self.psql} -v ON_ERROR_STOP=1 -d {session.dbname(database)}", statements
+        )
+
+    def fired(self):
+        return tripwires.places(self.file.read_text()) if self.file.exists() else set()
+
+    def findings(self):
+        scripts = {name: files.render(f"findings/{name}.sql.j2") for name in OF_DATABASE}
+        server = self.server
+        settings = Settings(str(server.data), str(server.home), server.port, "", 1, {}, {}, scripts)
+        with pytest.MonkeyPatch.context() as patch:  # the service runs as postgres
+            patch.setattr(subprocess, "run", partial(subprocess.run, user="postgres"))
+            return agent.findings(settings, scripts, DATABASE)
+
+
+@pytest.fixture
+def wired():
+    with running_server() as server:
+        yield Tripwires(server)
+
+
+@needs_postgres
+def test_the_tripwires_fire_for_a_careless_superuser(wired):
+    wired.sql("""
+        SET search_path = public, pg_catalog; TABLE events;
+        INSERT INTO orders DEFAULT VALUES; DELETE FROM orders WHERE id = 3;
+        TABLE recent;
+        SELECT pg_catalog.to_json(mood) FROM moods;
+        SELECT now() FROM pg_database WHERE datname = 'a'::name;
+    """)
+    assert wired.fired() >= {
+        "constraint", "default", "domain", "domain default", "generated column", "index", "rule",
+        "index predicate", "statistics", "trigger", "deferred trigger", "view", "partition key",
+        "cast", "operator", "catalog",
+    }  # fmt: skip
+
+
+@needs_postgres
+def test_facts_read_each_database(wired):
+    wired.server.sql('CREATE DATABASE "two\nlines"')
+    answers = {}
+    for fact in FACTS:
+        command = fact().command(f"{wired.server.bin}/psql", wired.server.port)
+        answers[fact.__name__] = fact().process(wired.shell(command.get_raw_value()))
+    assert None not in answers.values()
+    assert [DATABASE, "public", "orders"] in (answers["KeyedTables"] or [])
+    assert wired.fired() == set()
+
+
+@needs_postgres
+def test_a_deploy_changes_the_owner_and_drops_privileges(wired):
+    odd = f"`touch {wired.server.home}/ran`"
+    wired.server.sql(f"CREATE ROLE new; CREATE ROLE former; CREATE DATABASE {name_of(odd)}")
+    changes = [
+        *ownership.give_database(DATABASE, OWNER, "new"),
+        Statement(DATABASE, 'CREATE EXTENSION "citext" CASCADE;'),
+        Statement(odd, "DROP OWNED BY former;"),
+    ]
+    wired.sql("\n".join(_script(changes)), "postgres")
+    owner = "SELECT relowner::regrole, to_regtype('public.citext') FROM pg_class"
+    assert wired.sql(f"{owner} WHERE relname = 'orders'") == ["new|public.citext"]
+    assert not (wired.server.home / "ran").exists()
+    assert wired.fired() == set()
+
+
+@needs_postgres
+def test_findings_and_their_repairs_run_no_code_as_the_superuser(wired):
+    wired.sql("""
+        ALTER TABLE ONLY public.orders DISABLE TRIGGER ALL;
+        ALTER TABLE ONLY public.events DISABLE TRIGGER ALL;
+        UPDATE pg_index SET indisvalid = false
+        WHERE indexrelid = 'public.counted_expr_idx'::regclass
+    """)
+    findings = wired.findings()
+    assert {each.kind for each in findings} >= {
+        "integrity", "not_valid", "sequence", "sequence_behind", "trigger", "view",
+    }  # fmt: skip
+    assert "unreadable" not in {each.kind for each in findings}
+    for finding in filter(lambda each: each.statement, findings):
+        hint = words.summary({"node1": Report([], [finding], True)}, lambda _: True).hint
+        statement = f"SET search_path = public, pg_catalog; {finding.statement}"
+        is_for_superuser = f"`pgha psql {session.dbname(DATABASE)}`" in hint
+        assert is_for_superuser or "owner, not as a superuser" in hint
+        wired.sql(statement if is_for_superuser else as_owner(OWNER, statement))
+        assert wired.fired() == set(), hint

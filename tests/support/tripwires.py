@@ -1,0 +1,95 @@
+"""A database whose owner uses all that PostgreSQL allows, and the tasks that run against it."""
+
+import shlex
+from pathlib import Path
+
+from pgha.sql import name_of
+
+OBJECTS = Path(__file__).with_suffix(".sql").read_text()
+FILE = "/var/run/postgresql/tripwires"  # where they note their places
+DATABASE, OWNER = 'odd "db\'s" \\ port=1', 'odd "role\'s"  $$ \\ a=b'
+TABLE = '"odd ""schema\'s"" \\ a=b"."odd ""table\'s"" \\ a=b"'
+# Applications can still work with these.
+MILD = {"search_path": "public, pg_catalog"}
+HOSTILE = {
+    **MILD, "default_transaction_read_only": "on", "statement_timeout": "1", "lock_timeout": "1",
+    "idle_in_transaction_session_timeout": "1", "default_transaction_isolation": "serializable",
+    "exit_on_error": "on", "standard_conforming_strings": "off", "quote_all_identifiers": "on",
+    "array_nulls": "off", "local_preload_libraries": "missing", "client_min_messages": "debug1",
+    "datestyle": "German",
+}  # fmt: skip
+
+_ODD = f"--database {shlex.quote(DATABASE)}"
+_ACCIDENT = "$(pgha accidents orders | tail -n 1 | grep -oE -e '--before [^ ]+')"
+# What tests/e2e/test_tripwires.py runs, in this order: a task of pgha/tasks.py, and its command.
+STEPS = [
+    ("deploy", "pgha deploy -y"),
+    ("status", "pgha status"),
+    ("check", "pgha check"),
+    ("drift", "pgha drift"),
+    ("top", "pgha top && pgha top --queries"),
+    ("psql", f"pgha psql {shlex.quote(DATABASE + ' too')} -c '\\! echo $PSQL_HISTORY' | grep null"),
+    ("backup", "pgha backup"),
+    ("test-backup", "pgha test-backup"),
+    ("accidents", "pgha accidents | grep public.orders"),
+    ("restore-table", "pgha restore-table orders,events --at latest -y"),
+    ("restore-table", f"pgha restore-table {_ODD} --at latest -y"),
+    ("restore-table --load", "pgha restore-table orders --database shop --at latest --load -y"),
+    ("restore-table --put-back", f"pgha restore-table {_ODD} --at latest --load -y"),
+    ("restore-table --put-back",
+     f"pgha restore-table orders {_ODD} {_ACCIDENT} --lost-rows --put-back -y"),
+    ("restore-table --put-back",
+     f"pgha restore-table {shlex.quote(TABLE)} {_ODD} --at latest --put-back -y"),
+    ("restore", "pgha restore latest --confirm pgha"),
+    ("restore --undo", "pgha restore --undo --confirm pgha"),
+    ("import", 'pgha import "$SOURCE" --database "dumped a=b" --dump -y'),
+    ("import", 'pgha import "$SOURCE" --database "canceled a=b" -y'),
+    ("import --status", "pgha import --status"),
+    ("import --cancel", "pgha import --cancel -y"),
+    ("import", 'pgha import "$SOURCE" --database "moved a=b" -y'),
+    ("import --switch", "pgha import --switch -y"),
+    ("import --back", "pgha import --back -y"),
+    ("import --switch", "pgha import --switch --no-way-back -y"),
+    ("import --finish", "pgha import --finish -y"),
+    ("restart", "pgha restart node1 -y"),
+    ("upgrade", "pgha upgrade -y"),
+    ("upgrade --test", "pgha upgrade --major 18 --test"),
+    ("upgrade --major", "pgha upgrade --major 18 --confirm pgha"),
+    ("upgrade --keep",
+     "echo 'postgresql_version = 18' >>group_data/all.py && pgha upgrade --keep -y"),
+]  # fmt: skip
+# PostgreSQL leaves these no safe way. They warn, and docs/security.md lists them.
+UNSAFE = {
+    "restore-table --put-back", "import", "import --status", "import --switch", "import --back",
+    "upgrade --test", "upgrade --major",
+}  # fmt: skip
+# The other tasks, and why they need no step.
+ELSEWHERE = {
+    "They open no session": {
+        "logs", "why", "live", "patronictl", "pgbackrest", "password", "client-certificate",
+        "export-monitoring",
+    },
+    "They are deploys": {"rotate passwords", "rotate certificates", "rotate ca"},
+    "tests/templates/test_restore_script.py runs its script against the tripwires": {"clone"},
+    "They need more hosts, and enter a database of the users only with a deploy, the health"
+    " checks, or the facts that tests/operations/test_tripwires.py runs": {
+        "switchover", "switchover --force", "failover", "reinit", "reboot", "drill", "site switch",
+        "site promote", "upgrade --undo", "adopt", "adopt --undo", "remove", "destroy",
+    },
+}  # fmt: skip
+
+
+def as_owner(role: str, sql: str) -> str:
+    """Return SQL for a session of the superuser that gives up its rights first."""
+    return f"SET SESSION AUTHORIZATION {name_of(role)};\n{sql}"
+
+
+def parameters(database: str, role: str, values: dict[str, str]) -> str:
+    """Return the SQL with which an owner sets the parameters of its database."""
+    pairs = {**values, "role": name_of(role)}.items()
+    return "".join(f"ALTER DATABASE {name_of(database)} SET {n} = {v};\n" for n, v in pairs)
+
+
+def places(notes: str) -> set[str]:
+    """Return the places in the text of FILE."""
+    return {line.partition("\t")[0] for line in notes.splitlines()}
