@@ -7,12 +7,12 @@ from importlib import import_module
 
 import pytest
 
+from agents.findings import postgres as agent
+from agents.findings.model import Report, Settings
 from facts.each_database import EachDatabase
 from operations.findings import OF_DATABASE, words
 from operations.postgresql.databases import _script
 from operations.util import files
-from pgha.agents.findings import postgres as agent
-from pgha.agents.findings.model import Report, Settings
 from pgha.databases import ownership
 from pgha.postgres import session
 from pgha.sql import Statement, name_of
