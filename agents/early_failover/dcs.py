@@ -28,7 +28,7 @@ class Dcs(Etcd):
             # The local member comes first, and that on the primary's host last: it may be down.
             order = {self.keys.leader_address: 2, settings.address: 0}
             endpoints = sorted(settings.etcd_endpoints, key=lambda e: order.get(split(e)[0], 1))
-            with suppress(OSError):  # the rehearsal reports a damaged certificate
+            with suppress(OSError):  # the test of pre_promote reports a damaged certificate
                 self._context = context_of(settings.patroni)
             self._login, number = settings.patroni, (self._failures - 1) % len(endpoints)
             self.connect(settings.patroni, endpoints[number], self._context)

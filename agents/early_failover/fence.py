@@ -55,7 +55,7 @@ class Fence:
         """Return whether something has removed the rule."""
         return bool(self.addresses) and not nftables.has_rule(TABLE, "reject")
 
-    def rehearse(self) -> None:
+    def test_disk(self) -> None:
         """Raise the error that the next fence would meet on the disk."""
         files.replace(self._file.with_name("test"), "test")
 

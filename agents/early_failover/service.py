@@ -23,7 +23,7 @@ from .postgres import SENDER
 from .settings import PRE_PROMOTE
 from .voting import Voting
 
-POLL_SECONDS, REHEARSAL_SECONDS = 0.5, 30
+POLL_SECONDS, LISTEN_SECONDS, TEST_SECONDS = 0.5, 3, 30
 
 
 class Service:
@@ -50,7 +50,7 @@ class Service:
         repeat, guard = self.status.repeat, cancels.Guard(lambda: self.settings, self.status)
         repeat("the settings", self.reload, POLL_SECONDS)
         repeat("the socket", self.listen)
-        repeat("the rehearsal", self.rehearse, REHEARSAL_SECONDS)
+        repeat("the test of pre_promote", self.test_pre_promote, TEST_SECONDS)
         repeat("the guard against cancel requests", guard.step, cancels.POLL_SECONDS)
         self.voting.start()
         status.notify("READY=1")
@@ -75,18 +75,18 @@ class Service:
             self.server = socket.socket(socket.AF_UNIX)
             self.server.bind(pre_promote.SOCKET)
             self.server.listen()
-        if select([self.server], [], [], REHEARSAL_SECONDS / 10)[0]:
+        if select([self.server], [], [], LISTEN_SECONDS)[0]:
             self.waiting.append((time.monotonic(), self.server.accept()[0]))
             self.woken.set()
 
-    def rehearse(self) -> None:
+    def test_pre_promote(self) -> None:
         """Try what only a failover would use, so that a defect shows before that."""
         if self.settings.has_gate:
             done = subprocess.run([PRE_PROMOTE, "test"], capture_output=True, text=True, timeout=30)
             if done.stdout.strip() != pre_promote.READY:
-                reason = "".join(done.stderr.splitlines()[-1:]) or "it does not run the gate"
-                raise RuntimeError(f"{PRE_PROMOTE} cannot work: {reason}")
-            self.fence.rehearse()
+                reason = "".join(done.stderr.splitlines()[-1:])
+                raise RuntimeError(reason or f"{PRE_PROMOTE} does not run the gate")
+            self.fence.test_disk()
 
     def keep_fence(self) -> None:
         if self.fence.is_missing():

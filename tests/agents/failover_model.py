@@ -291,7 +291,7 @@ class Model(NamedTuple):
     def stuck_survivors(self, state: State) -> tuple[int, ...]:
         """Return replicas that could show that they have all commits, but of which none passes.
 
-        All other members are lost. The proof needs enough voters, and either all replicas, or the
+        All other members are lost. They need enough voters, and either all replicas, or the
         position that the old primary has recorded after its last change of /sync.
         """
         numbers = [n for n, each in enumerate(state.replicas) if not each.has_forgotten]
@@ -358,7 +358,7 @@ class Result(NamedTuple):
     """What the exploration has found.
 
     + counterexample: the shortest way to a lost commit; [] if there is none
-    + outage: the same to a state in which the gate refuses survivors that have a proof
+    + outage: the same to a state in which the gate refuses survivors that could show all commits
     """
 
     states: int
@@ -377,7 +377,7 @@ def explore(model: Model) -> Result:
         can_fail_over |= bool(state.promoted) and state.is_acknowledged
         if state.has_lost_commit:
             return Result(len(seen), can_fail_over, list(path), outage)
-        # The lock can become free in each state, which changes nothing that a proof depends on.
+        # The lock can become free in each state, which changes nothing that survivors could show.
         is_open = model.rules and state.lock == "free" and not (state.promoted or outage)
         if is_open and (stuck := model.stuck_survivors(state)):
             outage = [*path, f"only the replicas {[number + 1 for number in stuck]} survive"]

@@ -10,7 +10,9 @@ NO_GATE = frozenset[Rule]()
 
 
 @pytest.mark.parametrize("size", [TWO_MEMBERS, THREE_MEMBERS, FIVE_MEMBERS])
-def test_no_commit_is_lost_and_survivors_with_a_proof_always_pass(size: tuple[int, int]) -> None:
+def test_no_commit_is_lost_and_survivors_that_can_show_all_commits_pass(
+    size: tuple[int, int],
+) -> None:
     result = explore(Model(*size))
     assert (result.counterexample, result.outage) == ([], [])
     assert result.can_fail_over

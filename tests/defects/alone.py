@@ -56,7 +56,7 @@ PATHS = (
     "pre_promote.SOCKET", "pre_promote.ACCEPTED",
 )  # fmt: skip
 QUICK = {
-    "service.POLL_SECONDS": 0.2, "service.REHEARSAL_SECONDS": 0.5, "status.RETRY_SECONDS": 0.2,
+    "service.POLL_SECONDS": 0.2, "service.TEST_SECONDS": 0.5, "status.RETRY_SECONDS": 0.2,
     "pulse.SECONDS": 0.1, "selftest.REST_SECONDS": 0.25, "selftest.SLOW_SECONDS": 0.2,
     "selftest.QUERY_SECONDS": 0.4, "pre_promote.SERVICE_SECONDS": 0.5, "cancels.POLL_SECONDS": 0.3,
 }  # fmt: skip
@@ -282,7 +282,7 @@ def story(member, defect):
     with store.lock:
         damage(member, defect)
     if defect.stops_the_gate:
-        if defect.manner != SLOW:  # the rehearsal would wait for it longer than this test
+        if defect.manner != SLOW:  # the service would wait for it longer than this test
             wait("its status names the defect", lambda: member.status.startswith("failing:"))
         return
     lock = member.patroni("node3")
