@@ -56,7 +56,7 @@ def options_in_shell(data_dir: str, *groups: str) -> str:
     old, new = (options(version, *groups) for version in (OLDEST, 17))
     added = " ".join(f"-c {word}" for word in new.split() if word not in old.split())
     is_old = f'grep -qx "1[56]" "{data_dir}/PG_VERSION"'
-    return f'"{old}$({is_old} || echo " {added}")"'
+    return f'"$(printf %s {shlex.quote(old)}; {is_old} || echo " {added}")"'
 
 
 def psql(program: str, port: int, version: int = OLDEST, **changes: str | None) -> str:

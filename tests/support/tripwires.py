@@ -55,8 +55,6 @@ STEPS = [
     ("upgrade", "pgha upgrade -y"),
     ("upgrade --test", "pgha upgrade --major 18 --test"),
     ("upgrade --major", "pgha upgrade --major 18 --confirm pgha"),
-    ("upgrade --keep",
-     "echo 'postgresql_version = 18' >>group_data/all.py && pgha upgrade --keep -y"),
 ]  # fmt: skip
 # PostgreSQL leaves these no safe way. They warn, and docs/security.md lists them.
 UNSAFE = {
@@ -74,7 +72,8 @@ ELSEWHERE = {
     "They need more hosts, and enter a database of the users only with a deploy, the health"
     " checks, or the facts that tests/operations/test_tripwires.py runs": {
         "switchover", "switchover --force", "failover", "reinit", "reboot", "drill", "site switch",
-        "site promote", "upgrade --undo", "adopt", "adopt --undo", "remove", "destroy",
+        "site promote", "upgrade --keep", "upgrade --undo", "adopt", "adopt --undo", "remove",
+        "destroy",
     },
 }  # fmt: skip
 
