@@ -58,7 +58,7 @@ def configure(node: Node) -> Commands:
         metrics_port=PORTS["haproxy"],
         exporter=ServiceIdentity("prometheus", node.name),
         scripts=SCRIPTS,
-        reader_ports=READER_PORTS,
+        reader_source=f"{node.host.address}:{READER_PORTS}",
         twins=node.cluster.vrrp_peers(node.host),
         **timing,
     )

@@ -467,9 +467,10 @@ def test_haproxy_checks_each_members_role(platform: str) -> None:
         assert f"http-check expect status 200{status}" in lines
         initial = "fully-up" if name == "listen rw" else "down"
         assert f"default-server init-state {initial}" in lines
+        source = " source 10.0.0.31:1024-10239" if name == "backend ro_primary" else ""
         assert [line for line in lines if line.startswith("server ")] == [
             f"server node{i} 10.0.0.1{i}:5432 check port 8008 check-ssl verify required"
-            f" ca-file /etc/pgha/ca.crt check-sni node{i} verifyhost node{i}"
+            f" ca-file /etc/pgha/ca.crt check-sni node{i} verifyhost node{i}{source}"
             for i in (1, 2, 3)
         ]
 
