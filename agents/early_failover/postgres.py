@@ -30,10 +30,12 @@ COMMAND_SECONDS, QUERY_SECONDS = 20, 3
 OF_BACKUP = r"LABEL: (?!pg_basebackup)."
 # This flushes a record of WAL. It needs no table, and does not wait for a replica.
 COMMIT = "pg_logical_emit_message(true, 'pgha', 'test')"
-COMMIT_OPTIONS = "-c synchronous_commit=local -c lock_timeout=1s"
+# Other roles may be able to create functions in the database postgres.
+SAFE = "-c search_path=pg_catalog"
+COMMIT_OPTIONS = f"{SAFE} -c synchronous_commit=local -c lock_timeout=1s"
 # The queries of this service would fill the log and the statistics.
 QUIET = (
-    "-c log_statement=none -c log_duration=off -c log_min_duration_statement=-1"
+    f"{SAFE} -c log_statement=none -c log_duration=off -c log_min_duration_statement=-1"
     " -c pgaudit.log=none -c pg_stat_statements.track=none"
 )
 
@@ -159,9 +161,14 @@ class Postgres:
     def query(self, sql: str, address: str = "", login: Mapping[str, str] = {}) -> str | None:
         """Return the result of a query, here or on another member; None if it fails or is slow."""
         command = [*(self.psql_to(address) if address else self.psql), "-c", sql]
+        environment = {**login, "PGOPTIONS": SAFE}
         with suppress(OSError, subprocess.SubprocessError):
             return subprocess.check_output(
-                command, env=login, stderr=subprocess.DEVNULL, text=True, timeout=QUERY_SECONDS
+                command,
+                env=environment,
+                stderr=subprocess.DEVNULL,
+                text=True,
+                timeout=QUERY_SECONDS,
             ).strip()
         return None
 
