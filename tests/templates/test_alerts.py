@@ -119,7 +119,8 @@ def test_an_alert_fires_a_day_before_a_slow_outage(alert: str, tmp_path: Path) -
     ],
 )
 def test_what_the_gate_reports_raises_an_alert(alert, series, time, tmp_path) -> None:
-    assert run(tmp_path, {series: (1, 1)}, {"0m": [], time: [alert]}, minutes=1) == ""
+    healthy = {'patroni_primary{cluster="pgha", host="node1"}': (1, 1)}
+    assert run(tmp_path, {**healthy, series: (1, 1)}, {"0m": [], time: [alert]}, minutes=1) == ""
 
 
 def test_no_alert_fires_for_a_healthy_cluster(tmp_path: Path) -> None:
