@@ -61,7 +61,7 @@ class LoadPlan:
     + node_port: PostgreSQL's port on these members
     + writers: number of clients that write in parallel
     + pause: seconds between two writes of a client
-    + reconnects: each write has a new connection
+    + reconnects: each write has a new connection, except for those of `clients`
     + table: must exist, with the primary key `id` of type bigint
     + clients: further writers, each described by words. One that "cancels" takes a success for a
       success, as drivers do. One that "retries" repeats a write whose result is unknown. They
@@ -137,7 +137,7 @@ class Load:
             write = _write(session, insert, write_id)
             is_repeated = "retries" in client and write.outcome == "unknown"
             self.record(self.retry(session, write) if is_repeated else write)
-            if self.plan.reconnects:
+            if self.plan.reconnects and not client:
                 session.close()
             if self.stopped.wait(pause if session.is_open else RETRY_SECONDS):
                 break

@@ -19,7 +19,7 @@ from tests.defects.inputs import DEFECTS, Defect
 LOSSES = ("primary-killed", "postmaster-killed", "patroni-stopped")
 PLACES = ("a replica", "the replicas", "the primary", "all members")
 # Longer than a primary may hang; and than the TTL with one refused candidate.
-QUIET_SECONDS, OUTAGE_SECONDS = 20, 60
+QUIET_SECONDS, OUTAGE_SECONDS = 25, 60
 # What two runs of the same round can differ by.
 MARGIN_SHARE, MARGIN_SECONDS = 0.1, 8
 
@@ -118,7 +118,8 @@ def run(target: Target, plan: LoadPlan, round_: Round, file: Path) -> Outcome:
     """Run a round on a healthy cluster, and leave a healthy one."""
     wait_until("a healthy cluster", target.is_healthy)
     primary, fault = target.primary(), FAULTS[round_.loss]
-    plan = replace(plan, nodes={}, reconnects=True, pause=0.2)
+    # Open sessions keep commits waiting, while other writers connect for each write.
+    plan = replace(plan, nodes={}, reconnects=True, pause=0.2, clients=["stays connected"] * 4)
     with clients.load(plan, file) as seen:
         with during(target, round_):
             began = time.time()
@@ -135,7 +136,12 @@ def run(target: Target, plan: LoadPlan, round_: Round, file: Path) -> Outcome:
             finally:
                 fault.recover(target, victim)
         wait_until("a healthy cluster after the round", target.is_healthy)
-    writes = [w.outcome == "acknowledged" for w in seen.writes if began < w.ended < ended]
+    writes = [
+        each.outcome == "acknowledged"
+        for each in seen.writes
+        if began < each.ended < ended
+        and each.id % (plan.writers + len(plan.clients)) < plan.writers
+    ]
     reads = [
         bool(each.server)
         for each in seen.observations

@@ -82,15 +82,18 @@ def _of_key(target: Target, name: str, manner: str) -> Steps:
         return _of_config(target, f"{ETCDCTL} {change}")
     is_patronis = name in ("leader", "sync", "members/")
     change += " --ignore-lease" if is_patronis and manner != MISSING else ""
-    return _shell(f"{ETCDCTL} {change}", f"{ETCDCTL} del {key}" if name == "failover" else ":")
+    return _shell(f"{ETCDCTL} {change}", _undo(f"del {key}") if name == "failover" else ":")
 
 
 def _of_config(target: Target, change: str) -> Steps:
     key = f"{target.cluster.key_prefix}config"
     valid = target.control.shell(target.primary(), f"{ETCDCTL} get --print-value-only {key}")
-    return _shell(
-        f"valid={shlex.quote(valid)}; {change}", f"{ETCDCTL} put {key} {shlex.quote(valid)}"
-    )
+    return _shell(f"valid={shlex.quote(valid)}; {change}", _undo(f"put {key} {shlex.quote(valid)}"))
+
+
+def _undo(request: str) -> str:
+    """Return a command that repeats a request to etcd: this host may just have started."""
+    return f"for _ in $(seq 60); do {ETCDCTL} {request} && break; sleep 1; done"
 
 
 def _of_socket(target: Target, name: str, manner: str) -> Steps:
@@ -136,7 +139,7 @@ def steps_of(target: Target, defect: Defect) -> Steps:
     if kind == "socket":
         return _of_socket(target, name, manner)
     if name == "of the self-test":
-        return _delay(SERVICE, "fdatasync", 16)
+        return _delay(SERVICE, "fdatasync", 25)
     if name == "of the WAL receiver":
         return _delay("$(pgrep -f '^postgres: .*walreceiver')", "fdatasync", 0.5)
     stop = "kill -s STOP" if manner == SLOW else "stop"
