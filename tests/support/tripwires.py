@@ -21,6 +21,7 @@ HOSTILE = {
 
 _ODD = f"--database {shlex.quote(DATABASE)}"
 _ACCIDENT = "$(pgha accidents orders | tail -n 1 | grep -oE -e '--before [^ ]+')"
+_RESTORE = "$(pgha restore --undo 2>&1 | grep -oE '[0-9]{8}T[0-9]{6}Z')"  # its hint has the name
 # What tests/e2e/test_tripwires.py runs, in this order: a task of pgha/tasks.py, and its command.
 STEPS = [
     ("deploy", "pgha deploy -y"),
@@ -41,7 +42,7 @@ STEPS = [
     ("restore-table --put-back",
      f"pgha restore-table {shlex.quote(TABLE)} {_ODD} --at latest --put-back -y"),
     ("restore", "pgha restore latest --confirm pgha"),
-    ("restore --undo", "pgha restore --undo --confirm pgha"),
+    ("restore --undo", f"pgha restore --undo {_RESTORE} --confirm pgha"),
     ("import", 'pgha import "$SOURCE" --database "dumped a=b" --dump -y'),
     ("import", 'pgha import "$SOURCE" --database "canceled a=b" -y'),
     ("import --status", "pgha import --status"),
