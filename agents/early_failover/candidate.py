@@ -13,7 +13,7 @@ from .gate import Candidate, Position, Verdict
 from .postgres import OF_BACKUP
 from .settings import Settings
 
-# Until then, the position from before pre_promote and the reports are enough.
+# After this time without a verdict, the candidate also queries the members that stream from it.
 PATIENT_SECONDS = 0.5
 # If pg_waldump needs longer, PostgreSQL may know the position sooner.
 WALDUMP_SECONDS = 2

@@ -55,8 +55,8 @@ class Fence:
         """Return whether something has removed the rule."""
         return bool(self.addresses) and not nftables.has_rule(TABLE, "reject")
 
-    def test_disk(self) -> None:
-        """Raise the error that the next fence would meet on the disk."""
+    def check_writable(self) -> None:
+        """Raise OSError if the file of the next fence could not be written."""
         files.replace(self._file.with_name("test"), "test")
 
     def _load(self) -> None:

@@ -86,7 +86,7 @@ class Service:
             if done.stdout.strip() != pre_promote.READY:
                 reason = "".join(done.stderr.splitlines()[-1:])
                 raise RuntimeError(reason or f"{PRE_PROMOTE} does not run the gate")
-            self.fence.test_disk()
+            self.fence.check_writable()
 
     def keep_fence(self) -> None:
         if self.fence.is_missing():

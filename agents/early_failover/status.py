@@ -45,7 +45,7 @@ class Status:
 
     @contextmanager
     def surviving(self, part: str) -> Iterator[None]:
-        """Show an error of the block in place of raising it, until the block succeeds again."""
+        """Catch an error of the block, and show it in the status until the block succeeds."""
         problem = ""
         try:
             yield
@@ -84,7 +84,7 @@ class Status:
         errors = [each for each in (state, *self._errors.values()) if each.startswith(FAILING)]
         gauges = {
             "pgha_gate_blocked Why no member is promoted.": [{"reason": each} for each in blocked],
-            f"{FAILS} What keeps the service from a part of its work.": [
+            f"{FAILS} Why a part of the service fails.": [
                 {"reason": each.removeprefix(FAILING)} for each in errors
             ],
             f"{HANGS} Why a member cannot serve applications.": [
