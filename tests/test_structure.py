@@ -60,7 +60,7 @@ def test_imports_go_down_only(path: Path) -> None:
 
 @pytest.mark.parametrize("path", [path for path in FILES if path.parts[0] == "agents"], ids=str)
 def test_an_agent_imports_only_what_its_host_has(path: Path) -> None:
-    known = {*sys.stdlib_module_names, "yaml"} - {"tomllib"}  # Python 3.10 lacks it
+    known = sys.stdlib_module_names - {"tomllib"}  # Python 3.10 lacks it
     for node in ast.walk(ast.parse((ROOT / path).read_text(), feature_version=(3, 10))):
         if isinstance(node, ast.Import):
             assert {alias.name.partition(".")[0] for alias in node.names} <= known

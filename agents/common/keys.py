@@ -118,10 +118,7 @@ class Keys:
 
     @property
     def follows_other_site(self) -> bool:
-        source = self.config.get("standby_cluster")
-        return isinstance(source, dict) and any(
-            map(source.get, ("host", "port", "restore_command"))
-        )
+        return names_a_source(self.config.get("standby_cluster"))
 
     @property
     def waits_for_quorum(self) -> bool:
@@ -143,3 +140,9 @@ def integer(value: Any, otherwise: int = 0) -> int:
 
 def is_true(value: object) -> bool:
     return str(value).lower() in ("on", "true", "yes", "1")
+
+
+def names_a_source(standby_cluster: object) -> bool:
+    """Return whether Patroni follows another site with this value of its configuration."""
+    names = ("host", "port", "restore_command")
+    return isinstance(standby_cluster, dict) and any(map(standby_cluster.get, names))

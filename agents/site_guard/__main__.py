@@ -1,6 +1,6 @@
 """The service, and the commands that use its state.
 
-    python3 -m agents.site_guard PATRONI_CONFIG COMMAND
+    pgha-site COMMAND
 
 + run: watch both sites, and take the steps of the protocol
 + allow: Patroni's pre_promote; it succeeds when this member may be promoted
@@ -17,11 +17,9 @@ from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 
-import yaml
-
 from ..common import files
 from ..common.keys import LEAST_TTL, integer
-from . import protocol
+from . import protocol, settings
 from .lag import Lag
 from .patroni import Patroni
 from .protocol import Site
@@ -37,16 +35,12 @@ LEADER_SECONDS, REPLICA_SECONDS = 1.0, 5.0
 
 
 class Guard:
-    def __init__(self, patroni_file: Path) -> None:
-        self.patroni_file, self.lag = patroni_file, Lag()
+    def __init__(self) -> None:
+        self.patroni, self.lag = Patroni(settings.load()), Lag()
         self.own = self.other = Site()
         self.own_leader = self.other_leader = ""
-        self.load()
         with suppress(OSError, ValueError, TypeError):
             self.lag = Lag(**json.loads(LAG.read_text()))
-
-    def load(self) -> None:
-        self.patroni = Patroni(yaml.safe_load(self.patroni_file.read_text()))
 
     def look(self) -> None:
         """Read both sites: the follower last, or it would seem to lag."""
@@ -54,7 +48,8 @@ class Guard:
         before = Site(self.own.config or patroni.config())
         if not before.follows:
             self.own, self.own_leader = patroni.site(patroni.members, self.own_leader)
-        known = "" if before.number("request") else self.other_leader  # a change needs all members
+        # During a site switch, query every member of the other site, not only its leader.
+        known = "" if before.number("request") else self.other_leader
         self.other, self.other_leader = patroni.site(before.settings.get("members", []), known)
         if before.follows:
             self.own, self.own_leader = patroni.site(patroni.members, self.own_leader)
@@ -66,26 +61,30 @@ class Guard:
         while True:
             if time.monotonic() - loaded > REPLICA_SECONDS:  # passwords and certificates change
                 loaded = time.monotonic()
-                with suppress(OSError, LookupError, TypeError, yaml.YAMLError):
-                    self.load()  # like Patroni, it keeps the last valid file
-            self.look()
-            own, other, name = self.own, self.other, self.patroni.name
+                with suppress(OSError, ValueError):  # keep the last valid settings
+                    self.patroni = Patroni(settings.load())
+            self.step()
+            is_idle = self.own.leader and self.own.leader.name != self.patroni.name
+            time.sleep(REPLICA_SECONDS if is_idle else LEADER_SECONDS)
+
+    def step(self) -> None:
+        self.look()
+        own, other, name = self.own, self.other, self.patroni.name
+        with suppress(OSError):  # without this file, a failover needs an answer of the other site
             if own.follows or protocol.is_replaced(own, other):
                 HAD_PRIMARY.unlink(missing_ok=True)
             elif own.primary:
                 HAD_PRIMARY.touch()
-            patch = protocol.next_change(own, other, name, time.time())
-            has_changed = not patch or self.patroni.change(patch)
-            if patch and has_changed:
-                print(f"changed the dynamic configuration: {json.dumps(patch)}")
-            if protocol.must_stop(own, other, name, has_changed):
-                print("stopping PostgreSQL: the other site has been promoted")
-                self.patroni.stop_postgresql()
-            with suppress(OSError):  # a full disk must not stop this service
-                files.replace(LAG, json.dumps(asdict(self.lag)))
-                files.replace(METRICS, self.metrics())
-            is_idle = own.leader and own.leader.name != name
-            time.sleep(REPLICA_SECONDS if is_idle else LEADER_SECONDS)
+        patch = protocol.next_change(own, other, name, time.time())
+        has_changed = not patch or self.patroni.change(patch)
+        if patch and has_changed:
+            print(f"changed the dynamic configuration: {json.dumps(patch)}")
+        if protocol.must_stop(own, other, name, has_changed):
+            print("stopping PostgreSQL: the other site has been promoted")
+            self.patroni.stop_postgresql()
+        with suppress(OSError):  # a full disk must not stop this service
+            files.replace(LAG, json.dumps(asdict(self.lag)))
+            files.replace(METRICS, self.metrics())
 
     def metrics(self) -> str:
         values = {
@@ -105,10 +104,8 @@ class Guard:
 
     def allow(self) -> None:
         """Wait until this member may be promoted, or its site follows."""
-        ttl = integer(self.patroni.config().get("ttl", 0), LEAST_TTL)
-        with suppress(FileNotFoundError):
-            if abs(time.time() - HAD_PRIMARY.stat().st_mtime) < FAILOVER_TTLS * ttl:
-                return
+        if had_primary(integer(self.patroni.config().get("ttl"))):
+            return
         logged = ""
         while not Site(self.patroni.config()).follows:
             self.look()
@@ -146,6 +143,19 @@ class Guard:
             sys.exit("could not change the dynamic configuration")
 
 
-if __name__ == "__main__":
+def had_primary(ttl: int) -> bool:
+    """Return whether this site has had a primary so recently that this is a failover within it."""
+    with suppress(OSError):
+        return abs(time.time() - HAD_PRIMARY.stat().st_mtime) < FAILOVER_TTLS * ttl
+    return False
+
+
+def main(name: str) -> None:
+    if name == "allow" and had_primary(LEAST_TTL):
+        return  # before any file is read: a damaged one must not stop a failover
     commands = (Guard.run, Guard.allow, Guard.status, Guard.request, Guard.promote)
-    {command.__name__: command for command in commands}[sys.argv[2]](Guard(Path(sys.argv[1])))
+    {command.__name__: command for command in commands}[name](Guard())
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -4,7 +4,6 @@ import json
 import ssl
 import subprocess
 from base64 import b64encode
-from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from http import HTTPStatus
@@ -13,27 +12,21 @@ from typing import Any
 
 from ..common import patroni
 from .protocol import Member, Patch, Site
+from .settings import Settings
 
 TIMEOUT_SECONDS = 2.0
 
 
 class Patroni:
-    """A client with the certificate and the password in this member's configuration file."""
+    """A client with this member's certificate and password."""
 
-    def __init__(self, file: Mapping[str, Any]) -> None:
-        api = file["restapi"]
-        self.name: str = file["name"]
-        server = file["postgresql"]
-        self._stop = [f"{server['bin_dir']}/pg_ctl", "stop", "-sW", "-D", server["data_dir"]]
-        self.address: str = api["connect_address"]
-        port = self.address.rpartition(":")[2]
-        self.members = [f"{host}:{port}" for host in api["allowlist"] if host != "127.0.0.1"]
-        trusted = file["postgresql"]["authentication"]["replication"]["sslrootcert"]
-        self._reader = ssl.create_default_context(cafile=trusted)
-        self._writer = ssl.create_default_context(cafile=trusted)
-        self._writer.load_cert_chain(api["certfile"], api["keyfile"])
-        login = "{username}:{password}".format_map(api["authentication"])
-        self._login = {"Authorization": f"Basic {b64encode(login.encode()).decode()}"}
+    def __init__(self, settings: Settings) -> None:
+        self.name, self.address, self.members = settings.name, settings.endpoint, settings.members
+        self._stop = [f"{settings.bin_dir}/pg_ctl", "stop", "-sW", "-D", settings.data_dir]
+        self._reader = ssl.create_default_context(cafile=settings.ca_file)
+        self._writer = ssl.create_default_context(cafile=settings.ca_file)
+        self._writer.load_cert_chain(settings.certificate, settings.key)
+        self._login = {"Authorization": f"Basic {b64encode(settings.login.encode()).decode()}"}
 
     def get(self, address: str, path: str) -> dict[str, Any]:
         """Return a member's answer, or {}."""

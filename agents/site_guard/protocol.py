@@ -21,7 +21,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..common.keys import is_true
+from ..common.keys import is_true, names_a_source
 
 KEY, STANDBY = "pgha_site", "standby_cluster"
 # A request that was not granted in this time never will be, since its command has given up.
@@ -63,14 +63,14 @@ class Site:
     @property
     def settings(self) -> Mapping[str, Any]:
         """Return what deploys and this service have stored in the configuration."""
-        return self.config.get(KEY) or {}
+        return stored if isinstance(stored := self.config.get(KEY), dict) else {}
 
     def number(self, name: str) -> float:
         return float(self.settings.get(name) or 0)
 
     @property
     def follows(self) -> bool:
-        return bool(self.config.get(STANDBY))
+        return names_a_source(self.config.get(STANDBY))
 
     @property
     def is_paused(self) -> bool:
@@ -129,7 +129,7 @@ def _source(own: Site, other: Site) -> Patch:
 
     PostgreSQL tries the hosts in turn, and would wait for two minutes at a lost one.
     """
-    source, current = own.settings["source"], own.config.get(STANDBY) or {}
+    source, current = own.settings["source"], own.config[STANDBY] if own.follows else {}
     first = other.primary.address if other.primary else current.get("host", "").split(",")[0]
     hosts = sorted(source["host"].split(","), key=lambda host: host != first)
     return {**source, "host": ",".join(hosts)}

@@ -28,7 +28,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     parameters.test(node=node)
     postgresql.set_system_passwords(node=node, secrets=secrets)
     if node.cluster.other:
-        site.install(node=node)
+        site.install(node=node, secrets=secrets)
     early_failover.install(node=node, secrets=secrets)
     members.configure(node=node, secrets=secrets)
     directories = node.cluster.postgresql.directories.values()
@@ -41,7 +41,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     failover_slots.configure(node=node)
     dynamic_config.wait_applied(node=node)
     early_failover.start(node=node, secrets=secrets)
-    site.start(node=node)  # it is removed only after Patroni has stopped calling it
+    site.start(node=node, secrets=secrets)  # or remove it, now that Patroni does not call it
     limits.exempt_roles(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)

@@ -1,9 +1,12 @@
 """The service on each member that lets only one of two sites accept writes, and what it sees."""
 
+import json
+
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
 from agents import site_guard
+from agents.site_guard import settings
 from agents.site_guard.protocol import Site
 from facts.as_owner import AS_OWNER
 from facts.databases import LogicalSlots
@@ -15,7 +18,9 @@ from operations.util.reading import read_if_up
 from pgha.cluster import Cluster, Node
 from pgha.databases import slots
 from pgha.errors import ClusterError
+from pgha.secrets import Secrets
 from pgha.systems.versions import Feature
+from pgha.tls import ServiceIdentity
 
 UNIT = "pgha-site.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
@@ -60,25 +65,27 @@ def pre_promote(cluster: Cluster) -> str:
 
 
 @operation("Install the guard of the sites")
-def install(node: Node) -> Commands:
+def install(node: Node, secrets: Secrets) -> Commands:
     """Write the program. Call this before Patroni's configuration names it."""
     refuse_old_patroni(node)  # a bare host had no version before this run
-    yield from files.update(_program(node), "already installed")
+    yield from files.update(_program(node, secrets), "already installed")
 
 
 @operation("Start the guard of the sites")
-def start(node: Node) -> Commands:
-    """Run the service, which reads Patroni's configuration; remove it without another site."""
+def start(node: Node, secrets: Secrets) -> Commands:
+    """Run the service, which reads new settings by itself; remove it without another site."""
     if node.cluster.other:
         unit = File(UNIT_FILE, files.render("patroni/pgha-site.service.j2", program=PROGRAM))
-        desired = [*_program(node), unit]
-        paths, then = [file.path for file in desired], programs.remove_others(site_guard, RELEASED)
-        yield from services.apply(UNIT, desired, paths, is_simple=True, then=then)
+        desired = [*_program(node, secrets), unit]
+        paths = [file.path for file in desired if file.path != settings.FILE]
+        then = programs.remove_others(site_guard, RELEASED)
+        yield from services.apply(UNIT, desired, paths, reload="true", is_simple=True, then=then)
     elif UNIT_FILE in files.read([], also=[UNIT_FILE])["paths"]:
         link = QuoteString(textfiles.path(node, "site"))
         yield StringCommand(
             f"{AS_OWNER}systemctl disable --now {UNIT} && as_owner rm -f", link,
-            f"&& rm -rf {PROGRAM} {programs.LIBRARY}/site_guard-* {RELEASED} {STATE} {UNIT_FILE}",
+            f"&& rm -rf {PROGRAM} {programs.LIBRARY}/site_guard-* {RELEASED} {STATE}",
+            settings.FILE, UNIT_FILE,
         )  # fmt: skip
     else:
         host.noop("there is no other site")
@@ -90,5 +97,20 @@ def export_metrics(node: Node) -> Commands:
     yield from textfiles.link(node, "site", f"{STATE}/metrics.prom")
 
 
-def _program(node: Node) -> list[File]:
-    return programs.of(site_guard, PROGRAM, node.platform.patroni_config, has_yaml=True)
+def _program(node: Node, secrets: Secrets) -> list[File]:
+    cluster, identity = node.cluster, ServiceIdentity("postgres", node.name)
+    port = cluster.patroni.rest_port
+    values = settings.Settings(
+        name=node.name,
+        endpoint=f"{node.host.address}:{port}",
+        members=[f"{member.address}:{port}" for member in cluster.postgres_members],
+        login=f"patroni:{secrets.rest_api}",
+        ca_file=cluster.server_verification.ca_file,
+        certificate=identity.certificate,
+        key=identity.key,
+        bin_dir=node.platform.postgresql_bin,
+        data_dir=cluster.postgresql.data_dir,
+    )
+    content = f"{json.dumps(values._asdict(), indent=2)}\n"
+    own = File(settings.FILE, content, "root", "postgres", "640")
+    return [own, *programs.of(site_guard, PROGRAM)]

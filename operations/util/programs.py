@@ -30,17 +30,10 @@ def modules(package: ModuleType, folder: str) -> list[File]:
     return [File(f"{folder}/{name}", text) for name, text in _sources(package).items()]
 
 
-def of(package: ModuleType, launcher: str, *arguments: str, has_yaml: bool = False) -> list[File]:
-    """Return the files of a program, and last its launcher.
-
-    + arguments: precede those that the launcher gets
-    + has_yaml: it needs that library. Without it, Python starts faster.
-    """
-    folder, options = _folder(package), "-Es" if has_yaml else "-ES"
-    python = f'"$({PATRONI_PYTHON})" {options}'
-    script = files.render(
-        "system/launcher.j2", folder=folder, python=python, words=[package.__name__, *arguments]
-    )
+def of(package: ModuleType, launcher: str) -> list[File]:
+    """Return the files of a program, and last its launcher."""
+    folder, python = _folder(package), f'"$({PATRONI_PYTHON})" -ES'
+    script = files.render("system/launcher.j2", folder=folder, python=python, name=package.__name__)
     desired = modules(package, folder)
     names = (name.removesuffix(".py").replace("/", ".") for name in _sources(package))
     # Without the sync, a power failure could leave the new launcher with empty modules.

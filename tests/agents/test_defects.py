@@ -8,7 +8,8 @@ import sys
 
 from agents.common import keys
 from agents.early_failover import gate, votes
-from tests.defects.inputs import INPUTS
+from agents.site_guard import protocol
+from tests.defects.inputs import INPUTS, OF_SITE_GUARD
 from tests.support.clusters import ROOT
 
 SOURCES = [*(ROOT / "agents/early_failover").glob("*.py"), ROOT / "agents/common/keys.py"]
@@ -30,7 +31,7 @@ def text_of(node):
 
 def inputs_in(source):
     """Yield the paths, programs, keys and fields of the dynamic configuration that code names."""
-    tree, constants = ast.parse(source), vars(keys) | vars(votes) | vars(gate)
+    tree, constants = ast.parse(source), vars(keys) | vars(votes) | vars(gate) | vars(protocol)
     parts = {
         id(p) for each in ast.walk(tree) if isinstance(each, ast.JoinedStr) for p in each.values
     }
@@ -42,7 +43,8 @@ def inputs_in(source):
             yield text_of(node.right)
     yield from re.findall(r'(?:_run\(|command = \[|subprocess\.\w+\(\[)"([\w-]+)"', source)
     yield from re.findall(r"bin_dir}/(\w+)", source)
-    yield from re.findall(r'config\.get\("(\w+)"', source)
+    for name in re.findall(r'config(?:\(\))?\.get\("?(\w+)', source):
+        yield constants[name] if name.isupper() else name
     for name in re.findall(r'(?:keys\[|self\[|documents?\()([A-Z_]+|"[^"]+")', source):
         yield constants.get(name, name)
 
@@ -51,3 +53,11 @@ def test_each_input_of_the_code_is_listed():
     used = {name for path in SOURCES for name in inputs_in(path.read_text()) if name}
     assert {"pg_waldump", "ss", "ttl", "gate/reports/", "/proc/net/tcp", "pg_tblspc"} <= used
     assert used - {name for names in INPUTS.values() for name in names} == set()
+
+
+def test_each_input_of_the_site_guard_is_listed():
+    sources = (ROOT / "agents/site_guard").glob("*.py")
+    used = {name for path in sources for name in inputs_in(path.read_text()) if name}
+    listed = {name for names in OF_SITE_GUARD.values() for name in names}
+    assert {"pg_ctl", "ttl", "pgha_site", "lag.json"} <= used
+    assert used - listed - {name.rpartition("/")[2] for name in listed} == set()

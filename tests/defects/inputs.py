@@ -1,4 +1,4 @@
-"""What the service for failovers reads, writes, runs or waits for, and each defect of that.
+"""What the services in a failover read, write, run or wait for, and each defect of that.
 
 tests/agents/test_defects.py fails if the code uses an input that is not listed here.
 """
@@ -12,6 +12,7 @@ STATE, RUNTIME = "/var/lib/pgha-early-failover", "/run/pgha-early-failover"
 HOOK, LAUNCHER = "/usr/local/bin/pgha-pre-promote", "/usr/local/bin/pgha-early-failover"
 LIBRARY = "/usr/local/lib/pgha"
 
+# Of the service pgha-early-failover.
 INPUTS = {
     "file": [
         "/etc/pgha/early-failover.json", f"{STATE}/fence", f"{RUNTIME}/metrics.prom",
@@ -31,7 +32,7 @@ INPUTS = {
     ],
     # Of Patroni's dynamic configuration.
     "dynamic": ["ttl", "pause", "synchronous_mode", "standby_cluster"],
-    # Of Patroni's file. The guard of two sites reads it, and so did this service in version 0.3.
+    # Of Patroni's file, which the service read in version 0.3.
     "field": [
         "restapi.allowlist", "restapi.connect_address", "etcd3.hosts", "postgresql.bin_dir",
         "postgresql.connect_address", "postgresql.pre_promote",
@@ -41,6 +42,17 @@ INPUTS = {
     "disk": ["of the self-test", "of the WAL receiver"],
     "service": ["pgha-early-failover", "pgha-unfreeze"],
 }  # fmt: skip
+OF_SITE_GUARD = {
+    "file": [
+        "/etc/pgha/site.json", "/run/pgha-site/primary", "/var/lib/pgha-site/lag.json",
+        "/var/lib/pgha-site/metrics.prom", *INPUTS["file"][-3:],
+    ],
+    "directory": ["/run/pgha-site", "/var/lib/pgha-site"],
+    "dynamic": ["ttl", "pause", "standby_cluster", "pgha_site"],
+    "program": ["pg_ctl"],
+    "socket": ["the other site"],
+}  # fmt: skip
+OF_UNFREEZE = {"program": ["systemctl", "pgrep", "ss", "grep", "nft"]}
 # The manners that a kind of input can have, if not all.
 POSSIBLE = {
     "directory": (MISSING, UNWRITABLE),
@@ -68,9 +80,13 @@ class Defect(NamedTuple):
         return self.name in (HOOK, LAUNCHER) or (self.name, self.manner) == (LIBRARY, MISSING)
 
 
-DEFECTS = [
-    Defect(kind, name, manner)
-    for kind, names in INPUTS.items()
-    for name in names
-    for manner in POSSIBLE.get(kind, MANNERS)
-]
+def defects_of(inputs: dict[str, list[str]]) -> list[Defect]:
+    return [
+        Defect(kind, name, manner)
+        for kind, names in inputs.items()
+        for name in names
+        for manner in POSSIBLE.get(kind, MANNERS)
+    ]
+
+
+DEFECTS = defects_of(INPUTS)

@@ -21,7 +21,7 @@ def install(tmp_path, monkeypatch):
     def commands(package, addition=""):
         changed = {name: text + addition for name, text in sources(package).items()}
         monkeypatch.setattr(programs, "_sources", lambda _: changed)
-        desired = programs.of(package, f"{tmp_path}/launcher", has_yaml=True)
+        desired = programs.of(package, f"{tmp_path}/launcher")
         cleanup = programs.remove_others(package, f"{tmp_path}/released")
         return [*files.write([replace(file, **owner) for file in desired], cleanup)]
 

@@ -116,6 +116,7 @@ SECRETS_IN: dict[Any, set[str]] = {
     for path in PATRONI.values()
 } | {
     ETCDCTL: {"etcd_root"},
+    "/etc/pgha/site.json": {"rest_api"},
     "/etc/pgha/early-failover.json": {"etcd_patroni", "rewind"},
     ("pgbackrest", site_backups.SERVER_CONFIG): {"backup_cipher"},
     "/var/lib/pgha-upgrade/settings": {"etcd_patroni"},

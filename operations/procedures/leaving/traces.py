@@ -6,6 +6,7 @@ from fnmatch import fnmatch
 
 from agents.early_failover.settings import FILE as GATE_SETTINGS
 from agents.findings import model
+from agents.site_guard.settings import FILE as SITE_SETTINGS
 from facts.footprint import MatchingPaths
 from operations import findings, haproxy, keepalived, pgbouncer, system
 from operations.etcd import members as etcd
@@ -83,7 +84,7 @@ def of(node: Node) -> dict[str, Traces]:
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", programs.LIBRARY, early_failover.STATE,
              early_failover.RUNTIME, site.STATE, "/run/pgha-site", model.SETTINGS, model.STATE,
-             *RELEASED, GATE_SETTINGS, f"{STAMP}{findings.TIMER}"),
+             *RELEASED, GATE_SETTINGS, SITE_SETTINGS, f"{STAMP}{findings.TIMER}"),
         ),
         "etcd": Traces(
             (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)
