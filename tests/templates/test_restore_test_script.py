@@ -331,3 +331,10 @@ def test_leftovers_of_a_killed_run_are_removed(restore_test: RestoreTest) -> Non
     assert restore_test.run().returncode == 0
     assert restore_test.call("clean").returncode == 0
     assert list(restore_test.work.iterdir()) == []
+
+
+@pytest.mark.parametrize("key", ["label", "type"])
+def test_another_format_of_the_list_of_backups_is_an_error(restore_test, key):
+    info = restore_test.folder / "info"
+    info.write_text(info.read_text().replace(f'}},"{key}"', f',"new":1}},"{key}"'))
+    assert "prints another format" in restore_test.run().stderr
