@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, TypedDict
 
+from ..common import formats
 from . import images, records
 from .catalog import CATALOGS, TABLES, Key, Pages, Row
 from .findings import Findings
@@ -38,6 +39,7 @@ class Request(TypedDict):
 
 def main() -> None:
     request: Request = json.load(sys.stdin)
+    formats.require_version(request["version"])
     Path("global").mkdir(exist_ok=True)
     Path("global/pg_control").write_bytes(base64.b64decode(request["pg_control"]))
     source = Segments(request["pgbackrest"], request["archive"], request["pg_waldump"], Path.cwd())
@@ -78,4 +80,7 @@ def _print(**values: object) -> None:
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except formats.UnknownFormat as error:
+        sys.exit(str(error))

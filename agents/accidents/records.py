@@ -8,7 +8,9 @@ from collections.abc import Iterator
 from struct import unpack_from
 from typing import BinaryIO, NamedTuple
 
-PAGE_BYTES, PAGE_HEADER, FIRST_PAGE_HEADER, RECORD_HEADER = 8192, 24, 40, 24
+from ..common.formats import PAGE_BYTES, require_size
+
+PAGE_HEADER, FIRST_PAGE_HEADER, RECORD_HEADER = 24, 40, 24
 SEGMENT_BYTES = 16 << 20
 CHUNK_BYTES = 32 * PAGE_BYTES  # fits the processor's cache
 EPOCH = 946_684_800  # PostgreSQL counts from the year 2000
@@ -22,7 +24,7 @@ KIND, FLAG = 0xFF70, 0x80  # the flag marks a new page, or a commit with details
 # In place of the ID of a block.
 SHORT_DATA, LONG_DATA, ORIGIN, TOP_XID = 255, 254, 253, 252
 # Flags of a page, a block, its image, a deletion, and the end of a transaction.
-OVERWRITES_RECORD = 0x08
+BEGINS_SEGMENT, OVERWRITES_RECORD = 0x02, 0x08
 FORK, HAS_IMAGE, SAME_FILE = 0x0F, 0x10, 0x80
 HAS_HOLE, COMPRESSED = 0x01, 0x1C
 UNDOES_INSERT, MOVES_ROW = 0x08, 0x10
@@ -57,6 +59,10 @@ def chunks(segment: BinaryIO) -> Iterator[Chunk]:
             magic, flags, _, address, rest = unpack_from("=HHIQI", pages, start)
             if not magic:  # the segment was switched
                 break
+            if flags & BEGINS_SEGMENT:
+                segment_bytes, page_bytes = unpack_from("=II", pages, start + FIRST_PAGE_HEADER - 8)
+                require_size("WAL segments", segment_bytes, SEGMENT_BYTES)
+                require_size("WAL pages", page_bytes)
             if parts and flags & OVERWRITES_RECORD:  # a crash has cut off the record before
                 yield Chunk(lsn, b"".join(parts), continued)
                 parts = []
@@ -167,6 +173,7 @@ KEEPS_PREFIX, KEEPS_SUFFIX = 0x20, 0x40
 def rows_of(page: bytes) -> dict[int, bytes]:
     """Return the values of all rows of a page by their number, also those of deleted rows."""
     rows = {}
+    require_size("pages", unpack_from("=H", page, 18)[0] & 0xFF00 or PAGE_BYTES)  # 0 if unused
     for number, at in enumerate(range(PAGE_HEADER, unpack_from("=H", page, 12)[0], 4), 1):
         (pointer,) = unpack_from("=I", page, at)
         start, state, size = pointer & 0x7FFF, pointer >> 15 & 3, pointer >> 17

@@ -14,12 +14,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from ..common import files
+from ..common import files, formats
 from . import postgres
 from .model import STATE, VERIFICATION, Settings
 from .postgres import NoAnswer
 
-PAGE, MIB = 8192, 1 << 20
+PAGE, MIB = formats.PAGE_BYTES, 1 << 20
 RESULT = Path(STATE, "result.json")
 MISSING, MOST = "missing", 1000
 DIRECTORIES = ("global", "base/[0-9]*", "pg_tblspc/*/PG_{version}_*/[0-9]*")
@@ -57,7 +57,7 @@ def verify(settings: Settings) -> Result:
         pages = {*_wrong_checksums(settings), *_wrong_headers(settings), *_missing(settings)}
         damaged = tuple((*page, fingerprint(settings, page)) for page in sorted(pages)[:MOST])
         result = Result(time.time(), damaged)
-    except (NoAnswer, OSError) as error:
+    except (NoAnswer, OSError, ValueError, formats.UnknownFormat) as error:
         result = last_result()._replace(error=str(error))
     _save(result)
     return result
@@ -117,6 +117,8 @@ def _wrong_headers(settings: Settings) -> Iterator[Page]:
     """
     data = Path(settings.data_dir)
     version = (data / "PG_VERSION").read_text().strip()
+    formats.require_version(int(version))
+    formats.require_size("pages", postgres.value(settings, "SHOW block_size"))
     paths = [p for each in DIRECTORIES for p in data.glob(f"{each.format(version=version)}/[0-9]*")]
     position = postgres.value(settings, POSITION)
     for path in paths:

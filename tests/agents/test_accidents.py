@@ -63,8 +63,8 @@ class Server:
             "segments": sorted(f.name for f in self.wal.iterdir() if self.first < f.name <= last),
         }  # fmt: skip
         output = subprocess.check_output(
-            [sys.executable, "-m", "accidents"], input=json.dumps(request), text=True,
-            cwd=self.home, env={"PYTHONPATH": str(ROOT / "agents")},
+            [sys.executable, "-m", "agents.accidents"], input=json.dumps(request), text=True,
+            cwd=self.home, env={"PYTHONPATH": str(ROOT)},
         )  # fmt: skip
         result = json.loads(output.splitlines()[-1])
         return [
