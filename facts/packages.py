@@ -65,6 +65,7 @@ class Transaction(NamedTuple):
     upgraded: list[str]
     removed: list[str]
     unknown: list[str]  # to a preview that has reached all repositories
+    versions: dict[str, str]  # of the added and upgraded ones
 
 
 # Downloads the package lists to a temporary directory, so the host stays as it is. It may lack
@@ -85,13 +86,13 @@ apt-get $options -qq -o Acquire::Languages=none -o Acquire::Retries=0 -eany upda
 # "Inst libpq5 [17.6-1] (18.6-3 …)" has the installed version in brackets.
 APT_EFFECTS = """
 apt-get $options -s install --no-install-recommends "$@" | awk '$1 == "Remv" { print "removed", $2 }
-  $1 == "Inst" { print ($3 ~ /^[[]/ ? "upgraded" : "added"), $2 }'
+  $1 == "Inst" { print ($3 ~ /^[[]/ ? "upgraded" : "added"), $2, substr($0, index($0, "(") + 1) }'
 """
 # A table with headings such as "Upgrading:". With strict=0, unknown packages are left out.
 DNF_EFFECTS = """
 dnf --assumeno --setopt=strict=0 install "$@" | awk '/^[^ ]/ { kind = "" }
   /^Installing/ { kind = "added" } /^(Up|Down)grading/ { kind = "upgraded" }
-  /^Removing/ { kind = "removed" } kind && /^ [^ ]/ { print kind, $1 }
+  /^Removing/ { kind = "removed" } kind && /^ [^ ]/ { print kind, $1, $3 }
   $1 == "replacing" { sub(/[.][^.]*$/, "", $2); print "removed", $2 }'
 """
 
@@ -102,13 +103,15 @@ class _Effects(Fact[Transaction]):
     @staticmethod
     @override
     def default() -> Transaction:
-        return Transaction([], [], [], [])
+        return Transaction([], [], [], [], {})
 
     @override
     def process(self, output: list[str]) -> Transaction:
         found = self.default()
-        for kind, name in map(str.split, output):
+        for kind, name, *rest in map(str.split, output):
             getattr(found, kind).append(name)
+            if rest and kind != "removed":
+                found.versions[name] = rest[0]
         return found
 
 

@@ -17,7 +17,7 @@ from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.procedures.upgrade.minor import Update, own_packages
 from pgha.secrets import Secrets
-from pgha.systems.versions import Feature, Program
+from pgha.systems.versions import UNTESTED_HINT, Feature, Program, untested
 from pgha.tasks import command
 from pgha.text import count
 from pgha.tls import CA_FILE
@@ -115,10 +115,12 @@ class Versions(NamedTuple):
     """A host's version of etcd, "" without it, and the security updates of the cluster's packages.
 
     + security: None if the package manager could not list them
+    + untested: a sentence for each program that is newer than the tested ones
     """
 
     etcd: str
     security: Sequence[Update] | None
+    untested: Sequence[str] = ()
 
 
 def collect_versions(node: Node, _: Secrets) -> Versions:
@@ -126,13 +128,13 @@ def collect_versions(node: Node, _: Secrets) -> Versions:
     own = own_packages(node, packages.needed(node))
     updates = read(PackageUpdates, family=node.platform.family)
     security = updates and [u for u in updates if u.is_security and u.package in own]
-    return Versions(
-        packages.versions(node, node.name).get(Program.ETCD.package(node.platform), ""), security
-    )
+    installed = packages.versions(node, node.name)
+    etcd = installed.get(Program.ETCD.package(node.platform), "")
+    return Versions(etcd, security, (*untested(node.platform, installed),))
 
 
 def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
-    """No package of the cluster has a pending security update.
+    """No package of the cluster has a pending security update, or is newer than pgha's tests.
 
     It only warns. Each minor release of PostgreSQL from PGDG counts as a security update.
     Do: See "Install minor releases" in docs/upgrades.md.
@@ -146,6 +148,8 @@ def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
     if hosts:
         pending = "; ".join(f"{update} on {', '.join(names)}" for update, names in hosts.items())
         return CheckResult("warning", f"security updates: {pending}", f"Run {command('upgrade')}.")
+    if newer := dict.fromkeys(sentence for each in found.values() for sentence in each.untested):
+        return CheckResult("warning", "; ".join(newer), UNTESTED_HINT)
     if unread := [name for name, each in found.items() if each.security is None]:
         hint = f"Run {command('upgrade', preview='yes')}, which downloads the package lists."
         return CheckResult("warning", f"could not list the updates of {', '.join(unread)}", hint)

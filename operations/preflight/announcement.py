@@ -28,6 +28,7 @@ from pgha.inventory import zones
 from pgha.postgres import logins
 from pgha.secrets import replaced_passwords
 from pgha.settings.types import Effect
+from pgha.systems import versions
 from pgha.text import listed, printable, some
 
 LOCKS_OUT = "locks out these clients of HAProxy, which only rules with networks have admitted"
@@ -76,7 +77,7 @@ def announce(node: Node) -> None:
         lines = [f"{lines[0]} has no new settings, and repairs only what differs on the hosts."]
     if any(cost.endswith(SWITCHOVER) for cost in groups):
         lines += unlogged.warnings(node, running.primary)
-    risks = (*zones.risks(node.cluster), *logins.warnings(node.cluster))
+    risks = (*zones.risks(node.cluster), *logins.warnings(node.cluster), *_untested(node))
     lines += [f"Warning: {risk}" for risk in risks]
     system = node.platform.system
     systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
@@ -89,6 +90,16 @@ def announce(node: Node) -> None:
     if node.cluster.verify.format != "json":
         show("\n".join(["", *lines, ""]))
     _ask(groups, [name for name in replaced_passwords(*secrets[:2]) if name in secrets[0].roles])
+
+
+def _untested(node: Node) -> list[str]:
+    """Return a warning for each untested version that a host has, or will get."""
+    installed = [packages.versions(node, name) for name in applied]
+    planned = [transaction.versions for transaction in side_effects.planned().values()]
+    newer = (
+        text for each in installed + planned for text in versions.untested(node.platform, each)
+    )
+    return [f"{sentence}. {versions.UNTESTED_HINT}" for sentence in dict.fromkeys(newer)]
 
 
 def _ask(groups: Iterable[str], roles: list[str]) -> None:

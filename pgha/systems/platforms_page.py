@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from pgha import PROJECT
 from pgha.systems.platforms import RELEASES
-from pgha.systems.versions import Feature, Program
+from pgha.systems.versions import TESTED, Feature, Program
 from pgha.text import listed
 
 END = "<!-- end -->"
@@ -41,8 +41,9 @@ def _versions() -> str:
             for feature in Feature
             if feature.program is program
         )
-        rows.append((program.title, "; ".join((program.oldest, *newer)), "<br>".join(limits)))
-    return _table(("Program", "Oldest version", "What older versions lack"), rows)
+        oldest = "; ".join((program.oldest, *newer))
+        rows.append((program.title, oldest, TESTED.get(program, ""), "<br>".join(limits)))
+    return _table(("Program", "Oldest version", "Newest tested", "What older versions lack"), rows)
 
 
 def _table(header: tuple[str, ...], rows: Iterable[tuple[str, ...]]) -> str:

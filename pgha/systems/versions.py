@@ -42,6 +42,12 @@ class Program(Enum):
         return name.format(platform.postgresql_version)
 
 
+# The newest release series that the tests have run with. pgha depends on details of both programs
+# that a new series may change. CONTRIBUTING.md lists them.
+TESTED = {Program.POSTGRESQL: "19", Program.PATRONI: "4.1"}
+UNTESTED_HINT = "Update pgha, or run `pgha drill all` on a test cluster with the same versions."
+
+
 class Feature(Enum):
     """What not every version of a program supports.
 
@@ -142,6 +148,20 @@ def _release(version: str) -> tuple[tuple[int, ...], tuple[int, ...]]:
     """Return a version's numbers, and those of Debian's update: (13, 3) for "1.24.1-1+deb13u3"."""
     update = re.search(r"\+deb(\d+)u(\d+)$", version)
     return numbers(version), tuple(map(int, update.groups())) if update else ()
+
+
+def untested(platform: Platform, packages: Mapping[str, str]) -> list[str]:
+    """Return a sentence for each program that is newer than any tested one.
+
+    + packages: their versions by name
+    """
+    sentences = []
+    for program, series in TESTED.items():
+        version, newest = numbers(packages.get(program.package(platform), "")), numbers(series)
+        if version[: len(newest)] > newest:
+            name = f"{program.title} {'.'.join(map(str, version))}"
+            sentences.append(f"{name} is newer than {series}, the newest that pgha is tested with")
+    return sentences
 
 
 def refuse_old(host: str, platform: Platform, packages: Mapping[str, str]) -> None:

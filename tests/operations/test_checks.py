@@ -192,6 +192,14 @@ def test_a_pending_security_update_is_a_warning(cluster: Cluster) -> None:
     )
 
 
+def test_an_untested_version_is_a_warning(cluster: Cluster) -> None:
+    check, findings = next(c for c in checks.CHECKS if c.name == "versions"), Findings(dict)
+    facts = {"PackageUpdates": [], "InstalledPackages": {"patroni": "1:4.10.0-1"}}
+    arguments = {"checks": [check], "findings": findings}
+    harness.run(checks.run_checks, {"facts": facts, "arguments": arguments})
+    expect(hosts.versions(cluster, findings["versions"]), "warning", "Patroni 4.10.0 is newer")
+
+
 def test_unreadable_package_lists_are_a_warning(cluster: Cluster) -> None:
     expect(hosts.versions(cluster, {"node1": hosts.Versions("", None)}), "warning", "of node1")
 

@@ -20,6 +20,7 @@ from pgha.hosts import Host
 from pgha.procedures.upgrade import minor
 from pgha.procedures.upgrade.minor import HostStep, Pending
 from pgha.safety import without_copy, would_lose_quorum
+from pgha.systems.versions import UNTESTED_HINT, untested
 from pgha.text import listed
 
 
@@ -50,6 +51,8 @@ def _plan_upgrade(node: Node, primary: str) -> list[HostStep]:
     steps = minor.steps(cluster, pending, [primary, *_with_virtual_ip(cluster)], reboot)
     lines = minor.versions_table(pending, reboot)
     lines += [f"  held on {name}: {', '.join(held)}" for name, (*_, held) in found.items() if held]
+    new = {update.package: update.new for own, *_ in found.values() for update in own}
+    lines += [f"Warning: {sentence}. {UNTESTED_HINT}" for sentence in untested(node.platform, new)]
     if not steps:
         run.report("\n".join([f"Cluster {cluster.general.name} is up to date.", *lines]))
         return []
