@@ -6,6 +6,7 @@ PGHA_SEED repeats a run with the same faults in the same order. PGHA_FAULTS=ever
 fault twice, or PGHA_ROUNDS times; PGHA_ONLY="fault fault" only these. If an invariant is violated,
 .testbed/faults keeps the clients' observations and the logs of all hosts. If PGHA_RECORDS names a
 file, the result of each fault is added to it in the format of tests/bench/results/failover.jsonl.
+PGHA_PART=1/3 takes the first third of all faults. PGHA_PATRONI names a version of Patroni on PyPI.
 """
 
 import json
@@ -25,6 +26,7 @@ from chaos.fault import Fault
 from chaos.trial import INVARIANTS, Trial
 from pgha.procedures.why.causes import Cause
 from tests.bench.failover_page import Record
+from tests.e2e.support import patroni_from_pypi
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import pgha
 from tests.testbed import control
@@ -35,6 +37,7 @@ pytestmark = pytest.mark.long
 EVERY = os.environ.get("PGHA_FAULTS") == "every"
 ROUNDS = int(os.environ.get("PGHA_ROUNDS", 2))
 ONLY = os.environ.get("PGHA_ONLY", "").split()
+PART, PARTS = map(int, os.environ.get("PGHA_PART", "1/1").split("/"))
 SEED = int(os.environ.get("PGHA_SEED", time.time()))
 RESULTS = STATE / "faults" / str(SEED)
 RECORDS = os.environ.get("PGHA_RECORDS")
@@ -48,7 +51,7 @@ def selected_faults() -> list[Fault]:
         return [catalogue.FAULTS[name] for name in ONLY]
     members = len(bed.NODES)
     if EVERY:
-        faults = catalogue.possible(members, with_slow=True)
+        faults = catalogue.possible(members, with_slow=True)[PART - 1 :: PARTS]
         return catalogue.schedule(SEED, ROUNDS * len(faults), faults)
     return catalogue.schedule(SEED, RANDOM_FAULTS, catalogue.possible(members))
 
@@ -73,6 +76,8 @@ def log(request: pytest.FixtureRequest) -> Callable[[str], None]:
 def probe_access(deployed: None) -> None:
     """A cluster whose members accept connections from this machine, bypassing HAProxy."""
     bed.deploy(*control.probe_access(bed.NAME), "--data", "phases=firewall,patroni")
+    if version := os.environ.get("PGHA_PATRONI"):
+        patroni_from_pypi.install(version)
 
 
 @pytest.fixture(scope="module")
