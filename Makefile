@@ -9,7 +9,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help setup cluster demo docs test lint unit unit-slow test-matrix short e2e test-long test-backup test-alerts test-faults test-random test-baseline \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
-    test-el test-el8 test-el9 test-el10 test-all \
+    test-el test-el8 test-el9 test-el10 test-all test-shard acceptance test-vagrant \
     bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
@@ -52,7 +52,7 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
 # These search through many cases, or have other programs check the generated files.
 SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
     agents/test_defects agents/test_failover_model pgha/postgres/test_real_logins \
-    pgha_cli/test_cluster_folder templates/test_alerts templates/test_shell)
+    pgha_cli/test_cluster_folder templates/test_adopt_script templates/test_alerts templates/test_shell)
 
 unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (three minutes)
 	$(BIN)/pytest -q $(FACT_TESTS)
@@ -134,6 +134,7 @@ test-shapes: .venv/ready  ## test dedicated replicas, zones, disks, certificates
 
 test-faults: export PGHA_FAULTS = every
 test-faults: export PGHA_ONLY = $(FAULTS)
+test-faults: export PGHA_PATRONI = $(PATRONI)
 test-faults: export PGHA_TESTBED = pgha-test
 test-faults: .venv/ready  ## inject every fault twice under load, or some: FAULTS="a b" (over an hour)
 	$(call on_containers,-m e2e tests/e2e/test_faults.py)
@@ -188,6 +189,12 @@ test-all: lint unit unit-slow  ## run every module and system, or some: SUITES="
 	$(BIN)/python -m tests.testbed build --hardened
 	@$(BIN)/python -m tests.suites $(SUITES)
 	@PGHA_TESTBED=pgha-test $(BIN)/python -m tests.testbed down >/dev/null
+
+acceptance: .venv/ready  ## test pgha on your empty hosts, and write a report: INVENTORY=folder
+	@$(BIN)/python -m tests.acceptance "$(INVENTORY)" "$(CONFIRM)"
+
+test-vagrant: .venv/ready  ## the same on the hosts of the Vagrantfile: BOX=rockylinux/9, or BOX=docker
+	@$(BIN)/python -m tests.acceptance.vagrant
 
 bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
 	$(BIN)/python -m tests.bench.deploy

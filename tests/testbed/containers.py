@@ -28,7 +28,7 @@ _HALF_REMOVED = ("removing", "dead")
 # reads which libraries a process uses. Three capabilities are enough for that. --privileged would
 # fail in an engine that lacks a capability itself. PostgreSQL needs more shared memory than the
 # default of 64 MB.
-_RUN_FLAGS = (
+RUN_FLAGS = (
     *("--cap-add", "SYS_ADMIN", "--cap-add", "NET_ADMIN", "--cap-add", "SYS_PTRACE"),
     *("--security-opt", "seccomp=unconfined", "--security-opt", "apparmor=unconfined"),
     *("--security-opt", "label=disable"),
@@ -112,7 +112,7 @@ def _run_command(testbed: str, host: Host, image: str) -> list[str]:
     return [
         *("run", "--detach", "--name", host.container, "--hostname", host.name),
         *("--network", testbed, "--ip", host.address, "--label", f"{LABEL}={testbed}"),
-        *(_machine_flags() if host.is_virtual else _RUN_FLAGS),
+        *(_machine_flags() if host.is_virtual else RUN_FLAGS),
         image,
     ]
 
@@ -132,7 +132,7 @@ def inside(container: str, user: str = "root") -> list[str]:
 
 def ensure_reachable(testbed: str, hosts: Sequence[Host]) -> None:
     """Wait until all hosts accept the testbed's SSH key, and save their host keys."""
-    public_key = _ensure_key(testbed)
+    public_key = ensure_key(testbed)
     known: list[str] = []
 
     def connect(host: Host) -> str:
@@ -145,7 +145,8 @@ def ensure_reachable(testbed: str, hosts: Sequence[Host]) -> None:
     known_hosts(testbed).write_text("".join(sorted(known)))
 
 
-def _ensure_key(testbed: str) -> str:
+def ensure_key(testbed: str) -> str:
+    """Return the public SSH key of a testbed; create it if it is missing."""
     key = ssh_key(testbed)
     public = key.with_suffix(".pub")
     if not key.exists():

@@ -52,6 +52,14 @@ def ensure_machine_image(system: System) -> str:
     return _ensure_built_in_stages(base.replace(HOST_IMAGE, VM_IMAGE), VM, sources, arguments)
 
 
+def ensure_vagrant_image(system: System, public_key: str) -> str:
+    """Return the image of a test host that Vagrant can log in to."""
+    base, folder = ensure_image(system), FOLDER / "vagrant"
+    image = f"{base}-vagrant"
+    _ensure_built(image, folder, [folder / "Dockerfile"], {"BASE": base, "KEY": public_key})
+    return image
+
+
 def version(system: System) -> str:
     """Return what changes with the image of hardened hosts."""
     return _label_of(ensure_image(system, is_hardened=True))

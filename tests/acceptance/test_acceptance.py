@@ -1,0 +1,73 @@
+"""What the acceptance test refuses, where it goes on, and what its report hides."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from pgha.errors import ClusterError
+from tests.acceptance import hosts, run
+from tests.acceptance.journey import Journey
+from tests.acceptance.report import Report
+from tests.support.clusters import cluster_with
+
+
+@pytest.mark.parametrize(
+    ("text", "hidden"),
+    [
+        ("db1.corp.example and db1, not db10", "<host1> and <host1>, not db10"),
+        ("10.0.0.1:5432, 10.0.0.12/24 and 8.8.4.4.", "<host1>:5432, <address>/24 and <address>."),
+        ("fe80::1%eth0 [2001:db8::7]:22", "<address>%eth0 [<address>]:22"),
+        ("http://me:word@proxy.corp:3128/a", "http://<server>/a"),
+        ("password=s3cr3t+db1", "password=<secret>"),
+        ("at 12:30:01 on 127.0.0.1, Patroni 4.1.5", "at 12:30:01 on 127.0.0.1, Patroni 4.1.5"),
+    ],
+)
+def test_the_report_hides(text, hidden):
+    aliases = dict.fromkeys(["db1", "db1.corp.example", "10.0.0.1", ""], "<host1>")
+    assert Report("1", aliases=aliases, secrets={"s3cr3t+db1", ""}).hide(text) == hidden
+
+
+def test_a_directory_with_data_is_found(tmp_path):
+    for name in ("new/lost+found", "used/.hidden"):
+        (tmp_path / name).mkdir(parents=True)
+    command = ["sh", "-c", hosts.DATA, "sh", "new", "used", "absent"]
+    lines = subprocess.check_output(command, cwd=tmp_path, text=True).splitlines()
+    assert {*lines} & {*command} == {"used"}
+
+
+def test_any_host_with_data_is_refused(monkeypatch):
+    monkeypatch.setattr(hosts, "read", lambda name, *_: ["/data"] if name == "pgbackrest" else [])
+    with pytest.raises(ClusterError, match="pgbackrest, which has data: /data"):
+        hosts.require_empty(cluster_with())
+
+
+def take_all(failing, folder, monkeypatch):
+    """Return the commands and the report of a journey in which one command fails."""
+    commands = []
+
+    def attempt(_, name, *__):
+        commands.append(name)
+        output = "roles: {app: hunter22}" if name == "password" else ""
+        return subprocess.CompletedProcess([], name == failing, output, "Error: no hunter22 | x")
+
+    monkeypatch.setattr(Journey, "attempt", attempt)
+    monkeypatch.setattr(Journey, "drill", lambda *_: "")
+    monkeypatch.setattr(hosts, "read", lambda name, *_: [f"{name} lost 10.0.0.99"])
+    run.take_all(Journey(Path(), cluster_with()), Report("1"), folder / "report")
+    return commands, (folder / "report").read_text()
+
+
+def test_the_journey_goes_on_after_a_failure(tmp_path, monkeypatch):
+    commands, report = take_all("backup", tmp_path, monkeypatch)
+    assert commands[-1] == "destroy"
+    assert re.search(r"\| Back up \| FAILED \| \d+ \| no <secret> \\\| x \|", report)
+    assert "## Back up: node2\n\n    node2 lost <address>" in report
+    assert "hunter22" not in report
+
+
+def test_nothing_is_destroyed_after_a_failed_deploy(tmp_path, monkeypatch):
+    commands, report = take_all("deploy", tmp_path, monkeypatch)
+    assert commands == ["deploy", "password"]
+    assert "| Destroy | skipped |" in report
