@@ -170,7 +170,8 @@ def alerts_page(cluster: Cluster) -> str:
 def alert_groups(cluster: Cluster) -> list[dict[str, Any]]:
     checks = [job for job, schedule in restore_test.schedules(cluster).items() if schedule]
     text = files.render_brackets("monitoring/alerts.yml.j2", cluster=cluster, checks=checks)
-    return list(yaml.safe_load(text)["groups"])
+    loader = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
+    return list(yaml.load(text, loader)["groups"])  # noqa: S506  # both are safe
 
 
 def targets(cluster: Cluster) -> dict[str, dict[str, str]]:

@@ -78,13 +78,17 @@ def render(template: str, **values: Any) -> str:
     return _templates().get_template(template).render(**values)
 
 
-def render_brackets(template: str, **values: Any) -> str:
-    """Render a template with [[ ]] and [% %], because its text itself contains {{ }}."""
-    brackets = _templates().overlay(
+@cache
+def _bracket_templates() -> Environment:
+    return _templates().overlay(
         variable_start_string="[[", variable_end_string="]]",
         block_start_string="[%", block_end_string="%]",
     )  # fmt: skip
-    return brackets.get_template(template).render(**values)
+
+
+def render_brackets(template: str, **values: Any) -> str:
+    """Render a template with [[ ]] and [% %], because its text itself contains {{ }}."""
+    return _bracket_templates().get_template(template).render(**values)
 
 
 def read(
