@@ -51,8 +51,9 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
 
 # These search through many cases, or have other programs check the generated files.
 SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
-    agents/test_defects agents/test_failover_model pgha/postgres/test_real_logins \
-    pgha_cli/test_cluster_folder templates/test_adopt_script templates/test_alerts templates/test_shell)
+    agents/test_accidents agents/test_defects agents/test_failover_model pgha/postgres/test_real_logins \
+    pgha_cli/test_cluster_folder templates/test_adopt_script templates/test_alerts \
+    templates/test_restore_script templates/test_shell)
 
 unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (three minutes)
 	$(BIN)/pytest -q $(FACT_TESTS)
@@ -185,10 +186,17 @@ test-el10: export PGHA_BASE = el10
 test-el8 test-el9 test-el10: .venv/ready
 	$(call on_containers,-m el tests/e2e)
 
-test-all: lint unit unit-slow  ## run every module and system, or some: SUITES="sites el8"; it can be resumed
+define run_suites
 	$(BIN)/python -m tests.testbed build --hardened
-	@$(BIN)/python -m tests.suites $(SUITES)
+	@$(BIN)/python -m tests.suites $(1)
 	@PGHA_TESTBED=pgha-test $(BIN)/python -m tests.testbed down >/dev/null
+endef
+
+test-all: lint unit unit-slow  ## run every module and system, or some: SUITES="sites el8"; it can be resumed
+	$(call run_suites,$(SUITES))
+
+test-shard: .venv/ready $(BIN)/promtool  ## run the suites that CI runs next, or SHARD=shard-3 (half an hour)
+	$(call run_suites,$(or $(SHARD),next))
 
 acceptance: .venv/ready  ## test pgha on your empty hosts, and write a report: INVENTORY=folder
 	@$(BIN)/python -m tests.acceptance "$(INVENTORY)" "$(CONFIRM)"

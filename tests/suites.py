@@ -4,7 +4,8 @@
 
 A failure stops nothing. After an interruption or a failure, the same command continues: it skips
 what has passed with the same files. With names, only the suites that contain one of them run.
-A name such as 3/8 stands for the third of eight parts, for eight machines.
+A name such as 3/8 stands for the third of eight parts, for eight machines. The names shard-3
+and next stand for shards (tests/shards.py).
 """
 
 import hashlib
@@ -18,6 +19,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from tests import shards
 from tests.testbed.hosts import STATE
 
 ROOT = STATE.parent
@@ -37,6 +39,8 @@ OPTIONS = {
     "baseline": {"PGHA_SEED": "1"},
     "random": {"PGHA_ROUNDS": "4", "PGHA_SEED": "1"},
 }
+# These modules are too long for a shard, and read PGHA_PART.
+PARTS = {"faults": 3}
 
 
 @dataclass(frozen=True)
@@ -77,16 +81,29 @@ def suites() -> list[Suite]:
     matrix = ROOT / "tests" / "day2" / "test_matrix.py"
     return [
         Suite("matrix", [matrix], "not e2e", {"PGHA_MATRIX": "whole", "PYTEST_ADDOPTS": "-n auto"}),
-        *(Suite(n, [m], "e2e", OPTIONS.get(n, {})) for n, m in zip(names, modules, strict=True)),
+        *(suite for pair in zip(names, modules, strict=True) for suite in _suites_of(*pair)),
         *(Suite(base, modules, marker, {"PGHA_BASE": base}) for base, marker in SYSTEMS.items()),
     ]
 
 
+def _suites_of(name: str, module: Path) -> list[Suite]:
+    options = OPTIONS.get(name, {})
+    if name not in PARTS:
+        return [Suite(name, [module], "e2e", options)]
+    return [
+        Suite(f"{name}-{part}", [module], "e2e", {**options, "PGHA_PART": f"{part}/{PARTS[name]}"})
+        for part in range(1, PARTS[name] + 1)
+    ]
+
+
 def choose(names: Sequence[str]) -> list[Suite]:
+    declared = shards.read()
+    groups = {**declared.shards, "next": declared.next_shard}
+
     def matches(name: str, position: int, suite: Suite) -> bool:
         if part := re.fullmatch(r"(\d+)/([1-9]\d*)", name):
             return position % int(part[2]) + 1 == int(part[1])
-        return name in suite.name
+        return suite.name in groups[name] if name in groups else name in suite.name
 
     numbered = enumerate(suites())
     return [s for n, s in numbered if any(matches(name, n, s) for name in names or [""])]
@@ -150,6 +167,8 @@ def main(names: Sequence[str]) -> int:
         results[suite.name] = result = earlier if earlier and is_done else run(suite)
         saved[suite.name] = asdict(result)
         file.write_text(json.dumps(saved))
+        if not result.passed and os.environ.get("CI"):  # its files are gone after the run
+            print(*suite.log.read_text(errors="replace").splitlines()[-200:], sep="\n")
         print(f"    {line(suite.name, result)}", flush=True)
     print(f"\n{table(results)}")
     if not all(result.passed for result in results.values()):

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests import suites
+from tests import shards, suites
 
 MODULE = """from pathlib import Path
 def test_it():
@@ -36,10 +36,31 @@ def test_a_failure_stops_nothing_and_only_it_runs_again(
 
 def test_every_module_is_a_suite() -> None:
     alone = [suite.modules[0] for suite in suites.suites() if len(suite.modules) == 1]
-    assert alone[1:] == sorted((suites.ROOT / "tests/e2e").rglob("test_*.py"))
+    assert [*dict.fromkeys(alone[1:])] == sorted((suites.ROOT / "tests/e2e").rglob("test_*.py"))
 
 
 def test_the_parts_have_each_suite_once() -> None:
     parts = [suites.choose([f"{number}/8"]) for number in range(1, 9)]
     assert max(map(len, parts)) - min(map(len, parts)) <= 1
     assert sorted(s.name for part in parts for s in part) == sorted(s.name for s in suites.suites())
+
+
+def test_each_suite_is_in_exactly_one_shard() -> None:
+    table = shards.read()
+    names = sorted(suite.name for suite in suites.suites())
+    assert sorted([*table.rotation, *table.others]) == names, "declare it in tests/suites.toml"
+    assert sorted(s.name for shard in table.shards for s in suites.choose([shard])) == names
+
+
+def test_the_rotation_fits_into_shards() -> None:
+    table = shards.read()
+    for shard in shards.pack(table.rotation):
+        assert sum(table.rotation[name] for name in shard) + shards.SNAPSHOT_MINUTES <= 30
+    assert all(name in table.rotation and reason for name, reason in table.waiting.items())
+    assert {suite.name for suite in suites.choose(["next"])} == {*table.next_shard}
+
+
+def test_the_counter_reaches_each_suite_that_does_not_wait() -> None:
+    minutes = {"a": 20, "b": 20, "c": 5, "d": 25, "e": 1}
+    turns = [shards.Table(n, minutes, {"d": "hangs"}, {"f": 1}).next_shard for n in range(3)]
+    assert turns == [["a", "c"], ["b", "e"], ["a", "c"]]

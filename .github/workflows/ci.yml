@@ -18,23 +18,33 @@ jobs:
         with: {python-version: "3.11"}
       - run: make test
 
-  test-all:
+  shards:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
-    timeout-minutes: 350
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        run: echo "names=$(python3 -m tests.shards)" >>"$GITHUB_OUTPUT"
+
+  test-shard:
+    needs: shards
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
     strategy:
       fail-fast: false
       matrix:
-        part: [1, 2, 3, 4, 5, 6, 7, 8] # all suites on one machine take longer than a job may
+        shard: ${{ fromJSON(needs.shards.outputs.names) }}
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # the tests deploy the released versions, too
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
-      - run: make test-all SUITES=${{ matrix.part }}/${{ strategy.job-total }}
+      - run: make test-shard SHARD=${{ matrix.shard }}
       - uses: actions/upload-artifact@v4
         if: failure()
-        with: {name: "logs-${{ matrix.part }}", path: .testbed/suites, include-hidden-files: true}
+        with: {name: "logs-${{ matrix.shard }}", path: .testbed/suites, include-hidden-files: true}
 
   # The real packages of Rocky Linux and PGDG, which the emulated hosts do not have.
   rocky:

@@ -1,0 +1,52 @@
+"""The suites of suites.toml, packed into shards. `python -m tests.shards` prints their names."""
+
+import json
+import tomllib
+from collections.abc import Mapping
+from pathlib import Path
+from typing import NamedTuple
+
+# Of a shard. It begins with a deploy for the snapshot that most suites share.
+MINUTES, SNAPSHOT_MINUTES = 30, 5
+
+
+class Table(NamedTuple):
+    """The contents of suites.toml."""
+
+    counter: int
+    rotation: Mapping[str, int]
+    waiting: Mapping[str, str]
+    others: Mapping[str, int]
+
+    @property
+    def shards(self) -> dict[str, list[str]]:
+        """Return all shards by name, those of the rotation first."""
+        packed = pack(self.rotation) + pack(self.others)
+        return {f"shard-{number}": names for number, names in enumerate(packed, 1)}
+
+    @property
+    def next_shard(self) -> list[str]:
+        """Return the suites that CI runs now."""
+        packed = pack({n: minutes for n, minutes in self.rotation.items() if n not in self.waiting})
+        return packed[self.counter % len(packed)]
+
+
+def read() -> Table:
+    return Table(**tomllib.loads(Path(__file__).with_name("suites.toml").read_text()))
+
+
+def pack(minutes: Mapping[str, int]) -> list[list[str]]:
+    """Put each suite into the first shard with room. So a suite at the end moves no other one."""
+    shards: list[list[str]] = []
+    for name in minutes:
+        for shard in shards:
+            if SNAPSHOT_MINUTES + sum(minutes[each] for each in (*shard, name)) <= MINUTES:
+                shard.append(name)
+                break
+        else:
+            shards.append([name])
+    return shards
+
+
+if __name__ == "__main__":
+    print(json.dumps([*read().shards]))
