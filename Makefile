@@ -51,8 +51,8 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
 
 # These search through many cases, or have other programs check the generated files.
 SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
-    agents/test_accidents agents/test_defects agents/test_failover_model pgha/postgres/test_real_logins \
-    pgha_cli/test_cluster_folder templates/test_adopt_script templates/test_alerts \
+    agents/test_accidents agents/test_defects agents/test_failover_model oracle/test_lost_rows \
+    pgha/postgres/test_real_logins pgha_cli/test_cluster_folder templates/test_adopt_script templates/test_alerts \
     templates/test_restore_script templates/test_shell)
 
 unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (three minutes)

@@ -12,18 +12,30 @@ SELECT c.oid::int8 AS id, c.oid::regclass::text AS name,
         FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns
 FROM pg_class c LEFT JOIN pg_constraint ON conrelid = c.oid AND contype = 'p' WHERE relkind IN ('r', 'p');
 
+-- Without the copies of a foreign key that PostgreSQL adds for each partition of the parent.
+CREATE TEMP VIEW foreign_keys AS
+SELECT conrelid AS child, confrelid AS parent, conkey, confkey, conpfeqop, conppeqop FROM pg_constraint c
+WHERE contype = 'f' AND NOT EXISTS (SELECT FROM pg_constraint top WHERE top.oid = c.conparentid AND top.conrelid = c.conrelid);
+
 -- Tables, their children, and the tables that foreign keys change together with them.
 CREATE FUNCTION pg_temp.affected(tables oid[]) RETURNS SETOF shapes LANGUAGE sql AS $$
     WITH RECURSIVE affected (id) AS (
         SELECT unnest(tables)
         UNION SELECT child FROM affected JOIN (
             SELECT confrelid, conrelid FROM pg_constraint
-            WHERE contype = 'f' AND conparentid = 0 AND confdeltype NOT IN ('a', 'r')
+            WHERE contype = 'f' AND conparentid = 0 AND (confdeltype NOT IN ('a', 'r') OR confupdtype NOT IN ('a', 'r'))
             UNION ALL SELECT inhparent, inhrelid FROM pg_inherits
         ) link (parent, child) ON parent = id
     )
     SELECT * FROM shapes WHERE id::oid IN (TABLE affected) AND NOT EXISTS (
         SELECT FROM pg_partition_ancestors(id::oid) WHERE relid <> id::oid AND relid IN (TABLE affected))
+$$;
+
+-- The same, and the tables that they refer to. Those are only read, to find keys that were used again.
+CREATE FUNCTION pg_temp.compared(tables oid[]) RETURNS SETOF jsonb LANGUAGE sql AS $$
+    WITH affected AS (SELECT * FROM pg_temp.affected(tables))
+    SELECT to_jsonb(s) || jsonb_build_object('is_only_read', id NOT IN (SELECT id FROM affected)) FROM shapes s
+    WHERE id IN (SELECT id FROM affected UNION SELECT parent::int8 FROM foreign_keys JOIN affected ON child = id::oid)
 $$;
 
 -- Keep the rows of a table whose version differs from the one in a file. Return NULL without any.
@@ -58,6 +70,10 @@ CREATE FUNCTION pg_temp.today(shape jsonb) RETURNS oid LANGUAGE sql AS $$
     ORDER BY oid <> (shape ->> 'id')::oid LIMIT 1
 $$;
 
+CREATE FUNCTION pg_temp.operator_name(id oid) RETURNS text LANGUAGE sql AS $$
+    SELECT format('OPERATOR(%s.%s)', oprnamespace::regnamespace, oprname) FROM pg_operator WHERE oid = id
+$$;
+
 -- Today's columns with the names that they had. `equals` is the operator of the primary key.
 CREATE FUNCTION pg_temp.columns(shape jsonb)
 RETURNS TABLE (name text, old_name text, was_key bool, equals text, is_inserted bool, is_updated bool) LANGUAGE sql AS $$
@@ -67,8 +83,10 @@ RETURNS TABLE (name text, old_name text, was_key bool, equals text, is_inserted 
     LEFT JOIN jsonb_to_recordset(shape -> 'columns') old (number int, name text, is_key bool)
         ON CASE WHEN today = (shape ->> 'id')::oid THEN number = attnum ELSE old.name = attname END
     LEFT JOIN LATERAL (
-        SELECT format('OPERATOR(%s.=)', opcnamespace::regnamespace) AS equals
+        SELECT pg_temp.operator_name(amopopr) AS equals
         FROM pg_index, unnest(indkey, indclass) key (number, class) JOIN pg_opclass c ON c.oid = class
+        JOIN pg_amop ON (amopfamily, amoplefttype, amoprighttype) = (opcfamily, opcintype, opcintype)
+        JOIN pg_operator o ON o.oid = amopopr AND oprname = '='
         WHERE indrelid = today AND indisprimary AND key.number = attnum) primary_key ON true
     ORDER BY attnum
 $$;
@@ -83,7 +101,8 @@ $$;
 -- For each table: the temporary table `lost` with its old rows, and the statements for them. In
 -- these, l is an old row, and t the live one.
 CREATE TEMP TABLE staged (
-    relation regclass, lost text, key text, added int8, comparison text, insertion text, reset text);
+    relation regclass, lost text, key text, same_key text, added int8, is_only_read bool,
+    comparison text, insertion text, reset text);
 
 -- Create the temporary table for the old rows; return the query that the copy fills it with.
 CREATE FUNCTION pg_temp.stage(shape jsonb) RETURNS text LANGUAGE plpgsql AS $$
@@ -103,7 +122,7 @@ BEGIN
     EXECUTE format('CREATE TEMP TABLE %s AS SELECT NULL::xid AS pgha_version, NULL::text AS pgha_state, %s'
         ' FROM %s t WITH NO DATA', lost, list.live, live);
     INSERT INTO staged VALUES (
-        relation, lost, list.key, (shape ->> 'added')::int8,
+        relation, lost, list.key, list.same_key, (shape ->> 'added')::int8, (shape ->> 'is_only_read')::bool,
         format($sql$
             UPDATE %s l SET pgha_state = coalesce(
                 (SELECT CASE WHEN ROW(%s)::text = ROW(%s)::text THEN 'the same as before'
@@ -113,50 +132,77 @@ BEGIN
                 CASE WHEN pgha_version IS NULL THEN 'deleted' ELSE 'changed, deleted later: stays deleted' END)
         $sql$, lost, list.live, list.old, live, list.same_key),
         format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %2$s FROM %s l WHERE true', relation, list.inserted, lost),
-        format('UPDATE %s t SET %s FROM %s l WHERE %s AND t.xmin = l.pgha_version', live, list.updated, lost, list.same_key));
+        format('UPDATE %s t SET %s FROM %s l WHERE %s', live, list.updated, lost, list.same_key));
     RETURN format('SELECT pgha_version, NULL, %s FROM pgha_lost_rows.%s', list.old_names, lost);
 END $$;
+
+-- A foreign key compares only values. So it would accept an old order for the new customer that has got the
+-- key of a deleted one. These statements hold such rows back. c is the old child, and l its old parent.
+CREATE TEMP VIEW holds AS
+SELECT format($sql$
+        UPDATE %s c SET pgha_state = c.pgha_state || %L WHERE c.pgha_state IN ('deleted', 'changed') AND EXISTS (
+            SELECT FROM %s l JOIN %s t ON %s WHERE %s AND (l.pgha_state LIKE 'deleted, inserted again%%' OR NOT (%s)))
+    $sql$, c.lost, format(': held back, its key in %s was used again', p.relation),
+    p.lost, source, same_value, refers, p.same_key) AS command
+FROM foreign_keys JOIN staged c ON c.relation = child JOIN staged p ON p.relation = parent JOIN shapes ON id::oid = parent,
+LATERAL (
+    SELECT string_agg(format('t.%I %s l.%1$I', theirs.attname, pg_temp.operator_name(among)), ' AND ') AS same_value,
+        string_agg(format('l.%I %s c.%I', theirs.attname, pg_temp.operator_name(across), own.attname), ' AND ') AS refers
+    FROM unnest(conkey, confkey, conpfeqop, conppeqop) pair (number, their_number, across, among)
+    JOIN pg_attribute own ON (own.attrelid, own.attnum) = (child, number)
+    JOIN pg_attribute theirs ON (theirs.attrelid, theirs.attnum) = (parent, their_number)
+) conditions;
 
 CREATE PROCEDURE pg_temp.compare() LANGUAGE plpgsql AS $$
 DECLARE
     each staged;
+    command text;
 BEGIN
     FOR each IN TABLE staged LOOP
         EXECUTE format('%s; ANALYZE %s', each.comparison, each.lost);
     END LOOP;
+    FOR command IN TABLE holds LOOP
+        BEGIN
+            EXECUTE command;
+        EXCEPTION WHEN undefined_column THEN
+            NULL; -- the column of this foreign key is newer than the old rows
+        END;
+    END LOOP;
 END $$;
 
--- Put back the rows of a table that are in a state, or only one of them. Return their number, which
--- is 0 if a constraint refuses one.
-CREATE FUNCTION pg_temp.write(each staged, state text, place tid) RETURNS int8 LANGUAGE plpgsql AS $$
+-- Put back the rows of a table that are in a state, or those of them at some places. Return their number.
+-- If a constraint refuses one, this tries each half of the places. Row by row, the locks would last for minutes.
+CREATE FUNCTION pg_temp.write(each staged, state text, places tid[]) RETURNS int8 LANGUAGE plpgsql AS $$
 DECLARE
-    chosen text := format('l.pgha_state = %L %s', state, 'AND l.ctid = ' || quote_literal(place));
+    chosen text := format('l.pgha_state = %L AND ($1 IS NULL OR l.ctid = ANY ($1))', state);
+    half int := cardinality(places) / 2;
     number int8;
 BEGIN
-    EXECUTE format('SELECT count(*) FROM %s l WHERE %s', each.lost, chosen) INTO number;
+    EXECUTE format('SELECT count(*) FROM %s l WHERE %s', each.lost, chosen) INTO number USING places;
     IF number > 0 THEN
-        EXECUTE format('%s AND %s', CASE state WHEN 'deleted' THEN each.insertion ELSE each.reset END, chosen);
-        EXECUTE format('UPDATE %s l SET pgha_state = %L WHERE %s', each.lost, state || ': put back', chosen);
+        EXECUTE format('%s AND %s', CASE state WHEN 'deleted' THEN each.insertion ELSE each.reset END, chosen) USING places;
+        EXECUTE format('UPDATE %s l SET pgha_state = %L WHERE %s', each.lost, state || ': put back', chosen) USING places;
     END IF;
     RETURN number;
 EXCEPTION WHEN integrity_constraint_violation THEN
+    IF half > 0 THEN
+        RETURN pg_temp.write(each, state, places[:half]) + pg_temp.write(each, state, places[half + 1:]);
+    END IF;
     RETURN 0;
 END $$;
 
--- Put back what is possible, by whole tables or row by row. Return whether any row was written.
-CREATE FUNCTION pg_temp.write_all(by_row bool) RETURNS bool LANGUAGE plpgsql AS $$
+-- Put back what is possible, by whole tables or in parts. Return whether any row was written.
+CREATE FUNCTION pg_temp.write_all(splits bool) RETURNS bool LANGUAGE plpgsql AS $$
 DECLARE
     each staged;
     state text;
-    place tid;
+    places tid[];
     number int8 := 0;
 BEGIN
     FOR each IN TABLE staged LOOP
         FOREACH state IN ARRAY '{changed, deleted}'::text[] LOOP
-            number := number + pg_temp.write(each, state, NULL);
-            FOR place IN EXECUTE format('SELECT ctid FROM %s WHERE pgha_state = %L AND %L', each.lost, state, by_row) LOOP
-                number := number + pg_temp.write(each, state, place);
-            END LOOP;
+            EXECUTE format('SELECT array_agg(ctid) FROM %s WHERE pgha_state = %L AND %L', each.lost, state, splits) INTO places;
+            number := number + pg_temp.write(each, state, places);
         END LOOP;
     END LOOP;
     RETURN number > 0;
@@ -182,6 +228,7 @@ BEGIN
         EXECUTE format('LOCK %s IN SHARE ROW EXCLUSIVE MODE', each.relation);
     END LOOP;
     CALL pg_temp.compare();
+    DELETE FROM staged WHERE is_only_read;
     -- Triggers and rules would change the rows, or repeat what they did when these were written.
     CREATE TEMP TABLE switches AS SELECT * FROM (
         SELECT tgrelid::regclass, format('TRIGGER %I', tgname), tgenabled FROM pg_trigger WHERE NOT tgisinternal
@@ -194,7 +241,7 @@ BEGIN
     SET CONSTRAINTS ALL IMMEDIATE;
     CALL pg_temp.insert_together();
     -- A row may need one of another table, so this repeats until no further row returns.
-    WHILE pg_temp.write_all(by_row => false) OR pg_temp.write_all(by_row => true) LOOP
+    WHILE pg_temp.write_all(splits => false) OR pg_temp.write_all(splits => true) LOOP
     END LOOP;
     FOR command IN
         SELECT format('ALTER TABLE ONLY %s ENABLE %s %s', owner, CASE mode WHEN 'A' THEN 'ALWAYS' END, name) FROM switches
@@ -217,7 +264,7 @@ CREATE FUNCTION pg_temp.all_keys() RETURNS TABLE (name text, state text, key tex
 DECLARE
     each staged;
 BEGIN
-    FOR each IN TABLE staged LOOP
+    FOR each IN SELECT * FROM staged WHERE NOT is_only_read LOOP
         RETURN QUERY EXECUTE format('SELECT %L::text, pgha_state, ROW(%s)::text FROM %s l ORDER BY 2, %2$s',
             each.relation, each.key, each.lost);
     END LOOP;
@@ -228,6 +275,6 @@ CREATE FUNCTION pg_temp.summary(shown int) RETURNS TABLE (name text, state text,
     FROM (SELECT *, row_number() OVER (PARTITION BY name, state ORDER BY ordinality) AS number
         FROM pg_temp.all_keys() WITH ORDINALITY) numbered
     GROUP BY 1, 2
-    UNION ALL SELECT relation::text, 'added by the accident: stays', added, '' FROM staged WHERE added > 0
+    UNION ALL SELECT relation::text, 'added by the accident: stays', added, '' FROM staged WHERE added > 0 AND NOT is_only_read
     ORDER BY 1, 2
 $$;

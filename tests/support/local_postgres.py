@@ -1,4 +1,7 @@
-"""The PostgreSQL of this machine, for tests that need a real server but no hosts."""
+"""The PostgreSQL of this machine, for tests that need a real server but no hosts.
+
+PGHA_POSTGRES_BIN names the programs of another version.
+"""
 
 import os
 import pwd
@@ -12,6 +15,7 @@ from pathlib import Path
 import pytest
 
 BINARIES = sorted([*Path("/usr/lib/postgresql").glob("*/bin"), *Path("/usr").glob("pgsql-*/bin")])
+BINARIES += [Path(folder)] if (folder := os.environ.get("PGHA_POSTGRES_BIN")) else []
 needs_postgres = pytest.mark.skipif(
     not BINARIES or os.getuid() != 0 or "postgres" not in {user.pw_name for user in pwd.getpwall()},
     reason="there is no PostgreSQL to run as postgres",

@@ -67,7 +67,7 @@ def _save_versions(copy: Database, live: Database, texts: Sequence[str]) -> list
     named = choice.tables(copy, live, texts)
     copy.session.run(sql("rows"))
     tables = []
-    for each in copy.session.rows(f"SELECT * FROM pg_temp.affected({array(named)})"):
+    for each in copy.session.value(f"ARRAY(SELECT pg_temp.compared({array(named)}))"):
         if not (problem := live.session.value(f"pg_temp.obstacle({literal(json.dumps(each))})")):
             tables.append(each)
         elif each["id"] in named:
@@ -75,6 +75,8 @@ def _save_versions(copy: Database, live: Database, texts: Sequence[str]) -> list
                 f"cannot find the lost rows of {each['name']}: {problem}",
                 "Use --put-back instead of --lost-rows for the whole table, or --load for a copy.",
             )
+        elif each["is_only_read"]:
+            tell(f"Warning: cannot find keys of {each['name']} that were used again: {problem}.")
         else:
             tell(f"Warning: a foreign key may have changed {each['name']}, too, but {problem}.")
     folder = f"{copy.folder}/{VERSIONS}"
@@ -91,12 +93,14 @@ def _load_lost_rows(copy: Database, live: Database, tables: Sequence[Any]) -> li
     folder, sources = f"{copy.folder}/{VERSIONS}", []
     copy.session.run(sql("rows"))
     with step("compare the copies") as line:
-        for oid in (each["id"] for each in tables):
+        for oid, is_only_read in ((each["id"], each["is_only_read"]) for each in tables):
             lost = copy.session.value(f"pg_temp.find_lost({oid}, '{folder}/{oid}')")
             if lost:
+                lost["is_only_read"] = is_only_read
                 query = live.session.value(f"pg_temp.stage({literal(json.dumps(lost))})")
                 copy.send(query, live.session, f"lost_{oid}", line)
-                sources.append(lost["copy"])
+                if not is_only_read:
+                    sources.append(lost["copy"])
     copy.tools.run(copy.where, f"rm -rf {folder}")
     return sources
 
