@@ -69,7 +69,7 @@ def _read(source: Segments, names: Sequence[str], search: Search) -> dict[str, s
             search.skip_gap()
         else:
             with segment.open("rb") as file:
-                for chunk in records.chunks(file):
+                for chunk in records.chunks(file, search.version):
                     search.read(chunk)
         _print(done=done, total=len(names))
     return gaps

@@ -164,9 +164,12 @@ class History:
         index = bisect_left(changes, lsn, key=lambda change: change[0])
         return changes[index][1] if index < len(changes) else self.current.get(key)
 
-    def lineage(self, lsn: int, table: Key) -> list[Key]:
-        """Return a table, and the tables of which it was a partition; the topmost is last."""
+    def lineage(self, lsn: int, table: Key, inherits: bool = False) -> list[Key]:
+        """Return a table, and the tables of which it was a partition; the topmost is last.
+
+        + inherits: also those that it inherited from, as the chunks of TimescaleDB do
+        """
         row, link = self.before(lsn, table), self.before(lsn, table._replace(catalog=PARENTS))
-        if row and row.is_partition and link:
-            return [table, *self.lineage(lsn, table._replace(oid=link.above))]
+        if row and (row.is_partition or inherits) and link:
+            return [table, *self.lineage(lsn, table._replace(oid=link.above), inherits)]
         return [table]

@@ -87,6 +87,8 @@ class Loss(NamedTuple):
 
 
 class Commit(NamedTuple):
+    """A transaction. `rows` are those of the table under which it is kept."""
+
     rows: int
     lsn: int
     stop: int
@@ -159,13 +161,24 @@ class Findings:
         if drops:
             self._drops.append(commit)
         elif rows >= MIN_ROWS:
-            kept = self._largest[max(losses, key=lambda loss: loss.rows or 0)[:2]]
-            (heapq.heappush if len(kept) < KEPT_PER_TABLE else heapq.heappushpop)(kept, commit)
+            self._keep(commit)
+
+    def _keep(self, commit: Commit) -> None:
+        """Keep a commit under each of its tables, so that a busy one cannot push it out."""
+        rows = Counter[object]()
+        for loss in commit.losses:
+            rows[loss.action, loss.subject] += loss.rows or 0
+        for table, number in rows.items():
+            kept = self._largest[table]
+            push = heapq.heappush if len(kept) < KEPT_PER_TABLE else heapq.heappushpop
+            push(kept, commit._replace(rows=number))
 
     def _change_catalog(self, changes: Sequence[Change], lsn: int) -> Iterator[Loss]:
         """Record the changes of a transaction, and yield what it has dropped or truncated."""
         before = {change.key: change.old for change in reversed(changes)}
         truncated = _truncated(changes)
+        # CLUSTER logs pages instead of rows, so the rows in its new file were not counted.
+        moved = {key for _, key, old, new in changes if old and new and old.file != new.file}
         for key, new in {change.key: change.new for change in changes}.items():
             old = before[key]
             if not any(row and (row.is_table or key.catalog != TABLES) for row in (old, new)):
@@ -179,7 +192,7 @@ class Findings:
                 elif new.file != old.file:  # a rewrite keeps the rows
                     self._sizes[key.database, new.file] = size
                     size.is_exact &= new.kind == old.kind
-            if new and new.kind == "pr" and (not old or key in truncated):
+            if new and new.kind == "pr" and (key in truncated or not (old or key in moved)):
                 size = self._size_of(key, new)
                 size.start, size.is_exact = 0, True
 
@@ -187,16 +200,16 @@ class Findings:
 
     def accidents(self) -> list[Accident]:
         """Return the accidents, the newest first."""
-        commits = [*self._drops]
-        for kept in self._largest.values():
-            commits += kept
-            if len(kept) == KEPT_PER_TABLE and (smallest := self._judge(kept[0])):
+        commits = {commit.lsn: commit for commit in self._drops}
+        for table, kept in self._largest.items():
+            commits |= {commit.lsn: commit for commit in kept}
+            own = kept[0]._replace(losses=[each for each in kept[0].losses if each[:2] == table])
+            if len(kept) == KEPT_PER_TABLE and (smallest := self._judge(own)):
                 self.notes.add(
                     f"only the {KEPT_PER_TABLE} largest changes of {'.'.join(smallest[0]['name'])}"
                     " are listed. Use --since and --until for the others"
                 )
-        commits.sort(key=lambda commit: commit.lsn, reverse=True)
-        return [accident for commit in commits for accident in self._judge(commit)]
+        return [each for lsn in sorted(commits, reverse=True) for each in self._judge(commits[lsn])]
 
     def _judge(self, commit: Commit) -> list[Accident]:
         """Return the accidents of a transaction. Partitions count as their table."""
@@ -212,7 +225,7 @@ class Findings:
             elif loss.action == "TRUNCATE":
                 affected = [key, *(table for table in lineage if table.oid in commit.locked)]
             groups[loss.action, affected[-1]].append(loss)
-            related[affected[-1]].update(lineage)
+            related[affected[-1]].update(self._history.lineage(commit.lsn, key, inherits=True))
         accidents = [
             self._describe(commit, key, losses, related[key])
             for (_, key), losses in groups.items()

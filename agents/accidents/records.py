@@ -24,7 +24,7 @@ KIND, FLAG = 0xFF70, 0x80  # the flag marks a new page, or a commit with details
 # In place of the ID of a block.
 SHORT_DATA, LONG_DATA, ORIGIN, TOP_XID = 255, 254, 253, 252
 # Flags of a page, a block, its image, a deletion, and the end of a transaction.
-BEGINS_SEGMENT, OVERWRITES_RECORD = 0x02, 0x08
+BEGINS_SEGMENT, OVERWRITES_RECORD, OVERWRITES_RECORD_BEFORE_19 = 0x02, 0x04, 0x08
 FORK, HAS_IMAGE, SAME_FILE = 0x0F, 0x10, 0x80
 HAS_HOLE, COMPRESSED = 0x01, 0x1C
 UNDOES_INSERT, MOVES_ROW = 0x08, 0x10
@@ -50,8 +50,9 @@ class Chunk(NamedTuple):
         return self.lsn + offset + pages * PAGE_HEADER
 
 
-def chunks(segment: BinaryIO) -> Iterator[Chunk]:
+def chunks(segment: BinaryIO, version: int) -> Iterator[Chunk]:
     """Yield the pages of a segment that are in use."""
+    overwrites_record = OVERWRITES_RECORD if version >= 19 else OVERWRITES_RECORD_BEFORE_19
     while pages := memoryview(segment.read(CHUNK_BYTES)):
         parts: list[memoryview] = []
         lsn = continued = magic = 0
@@ -63,7 +64,7 @@ def chunks(segment: BinaryIO) -> Iterator[Chunk]:
                 segment_bytes, page_bytes = unpack_from("=II", pages, start + FIRST_PAGE_HEADER - 8)
                 require_size("WAL segments", segment_bytes, SEGMENT_BYTES)
                 require_size("WAL pages", page_bytes)
-            if parts and flags & OVERWRITES_RECORD:  # a crash has cut off the record before
+            if parts and flags & overwrites_record:  # a crash has cut off the record before
                 yield Chunk(lsn, b"".join(parts), continued)
                 parts = []
             header = PAGE_HEADER if address % SEGMENT_BYTES else FIRST_PAGE_HEADER

@@ -46,7 +46,7 @@ class Search:
     """Reads chunks of WAL in their order."""
 
     def __init__(self, version: int, pages: Pages, findings: Findings) -> None:
-        self._version, self._pages, self._findings = version, pages, findings
+        self.version, self._pages, self._findings = version, pages, findings
         self._open: defaultdict[int, Transaction] = defaultdict(Transaction)
         # The changes of rows in this chunk, as (action, database, file): by transaction, and of
         # all committed transactions that are too small for an accident.
@@ -149,7 +149,7 @@ class Search:
             self._open[record.xid].changes.append(change)
 
     def _end(self, record: Record) -> None:
-        end = records.end_of(record, self._version)
+        end = records.end_of(record, self.version)
         whole = self._open.pop(end.xid, None) or Transaction()
         for xid in (end.xid, *end.children):
             whole.rows.update(self._recent.pop(xid, ()))

@@ -126,3 +126,33 @@ def test_a_damaged_segment_is_named_and_the_others_are_searched(server: Server) 
         file.write(b"damage" * 9)
     lines, result = server.search()
     assert (lines, [*result["gaps"]]) == (expected, [damaged])
+
+
+def test_a_busy_table_does_not_hide_the_accident_of_its_parent(server: Server) -> None:
+    server.start()
+    server.sql("""
+        CREATE TABLE customers AS SELECT generate_series(1, 5) id;
+        CREATE TABLE events AS SELECT generate_series(1, 9000) id; CREATE INDEX ON events (id)
+    """)
+    both = "DELETE FROM customers; DELETE FROM events WHERE id <= 6"
+    expected = plant([(both, "DELETE public.customers 5")], server.sql)
+    server.sql("".join(f"DELETE FROM events WHERE id <= {12 * n};" for n in range(2, 510)))
+    lines, result = server.search()
+    assert (lines, result["notes"]) == (expected, [])
+
+
+def test_a_child_is_found_by_the_name_of_the_table_that_it_inherits_from(server: Server) -> None:
+    server.start()
+    server.sql("""
+        CREATE TABLE metrics (id int); CREATE TABLE chunk () INHERITS (metrics);
+        INSERT INTO chunk SELECT generate_series(1, 9); DELETE FROM metrics
+    """)
+    (accident,) = server.search()[1]["accidents"]
+    assert (accident["name"][1], accident["other_names"]) == ("chunk", [["public", "metrics"]])
+
+
+def test_a_table_that_was_rewritten_at_its_creation_does_not_count_as_empty(server: Server) -> None:
+    server.start()
+    server.sql(f"BEGIN; {TABLE.format('orders')} CLUSTER orders USING orders_pkey; COMMIT")
+    expected = plant([("TRUNCATE orders", "TRUNCATE public.orders 100")], server.sql)
+    assert server.search()[0] == expected

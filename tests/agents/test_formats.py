@@ -27,7 +27,7 @@ def test_the_search_refuses_a_later_version(tmp_path):
 def test_wal_with_other_sizes_is_refused(sizes):
     page = struct.pack("=HHIQI12xII", 0xD118, records.BEGINS_SEGMENT, 1, 0, 0, *sizes)
     with pytest.raises(UnknownFormat, match="cannot read WAL"):
-        next(records.chunks(io.BytesIO(page)))
+        next(records.chunks(io.BytesIO(page), 18))
 
 
 def test_a_page_of_another_size_is_refused():
@@ -45,3 +45,9 @@ def test_the_verification_does_not_take_another_format_for_damage(
     monkeypatch.setattr("agents.findings.postgres.value", lambda *_: size)
     settings: Any = SimpleNamespace(data_dir=tmp_path)
     assert "cannot read" in verification.verify(settings).error
+
+
+@pytest.mark.parametrize(("version", "flag", "chunks"), [(18, 8, 2), (18, 4, 1), (19, 4, 2)])
+def test_the_flag_for_a_record_that_a_crash_has_cut_off(version, flag, chunks):
+    pages = (struct.pack("=HHIQ8176x", 1, flags, 1, 8192) for flags in (0, flag))
+    assert len([*records.chunks(io.BytesIO(b"".join(pages)), version)]) == chunks

@@ -46,8 +46,10 @@ def local(time: float) -> str:
 
 
 def is_own(accident: Accident) -> bool:
-    """Return whether an import or a drill has dropped what it had created for its own work."""
+    """Return whether an import, a drill or pg_repack has dropped one of its own objects."""
     database, schema, name, *_ = (accident["database"], *accident["name"], "", "")
+    if schema == "repack" and re.fullmatch(r"(table|log)_\d+", name):
+        return True
     return name == DRILL_TABLE or any(part.startswith(IMPORT_PREFIX) for part in (database, schema))
 
 

@@ -69,6 +69,8 @@ def test_what_imports_and_drills_clean_up_is_no_accident() -> None:
     assert accidents.is_own(accident("DROP DATABASE") | {"database": "pgha_import_trial_9958"})
     assert accidents.is_own(accident("DROP SCHEMA", "pgha_import_2359ff63"))
     assert accidents.is_own(accident("DROP TABLE", "public", "pgha_drill"))
+    assert accidents.is_own(accident("DROP TABLE", "repack", "table_16422"))
+    assert not accidents.is_own(accident("DROP TABLE", "public", "log_2026"))
     assert not accidents.is_own(accident("DROP DATABASE") | {"database": "pgha"})
     assert not accidents.is_own(accident("DROP TABLE", "pgha_import", "imports"))
     assert not accidents.is_own(accident("DROP TABLE", "public", "pgha_import_notes"))
