@@ -60,6 +60,12 @@ case "$1" in
     stop) rm -f work/data/postmaster.pid ;;
 esac
 """
+PG_CONTROLDATA = """#!/bin/sh
+echo 'max_connections setting:              300
+max_worker_processes setting:         8
+max_prepared_xacts setting:           7
+max_locks_per_xact setting:           512'
+"""
 PG_DUMP = r"""#!/bin/sh
 [ -e work/data/postmaster.pid ] || exit 1
 echo "$*" >dumped
@@ -95,7 +101,7 @@ class RestoreTest:
             "psql": PSQL,
             "pg_dump": PG_DUMP,
             "pg_amcheck": "#!/bin/sh\n[ ! -e damaged ]\n",
-            "pg_controldata": "#!/bin/sh\necho 'max_prepared_xacts setting:           7'\n",
+            "pg_controldata": PG_CONTROLDATA,
             "sleep": "#!/bin/sh\n",
             "keep-reserve": files.render("pgbackrest/pgha-keep-reserve.j2", cluster=cluster_with()),
             "script": self._script(**settings),
@@ -164,6 +170,8 @@ def test_the_copy_is_isolated(restore_test: RestoreTest) -> None:
     assert "archive_mode = off" in lines
     assert "max_logical_replication_workers = 0" in lines
     assert "max_prepared_transactions = 7" in lines
+    assert {"max_connections = 300", "max_locks_per_transaction = 512"} <= {*lines}
+    assert "max_worker_processes = 8" not in lines
     assert f"unix_socket_directories = '{restore_test.work}'" in lines
     # Settings from ALTER SYSTEM on the primary would override these.
     assert (restore_test.work / "data/postgresql.auto.conf").read_text() == ""
