@@ -27,6 +27,8 @@ SOCKET_DIR, AUTH_FILE = "/run/pgbouncer", "/etc/pgbouncer/pgha-users.txt"
 PAUSE_SCRIPT, PAUSE_UNIT = "/usr/local/bin/pgha-pause-pools", "pgha-pause-pools.service"
 # A pause waits this long for open transactions, and then this long for another primary.
 DRAIN_SECONDS, PAUSE_SECONDS = 10, 30
+# On an overloaded host, psql alone needs seconds to start. If it is ended, the pools stay paused.
+RESUME_SECONDS = 120
 # Only for roles that applications log in as, never for one of the cluster's own. All others get
 # a verifier that no password matches: PgBouncer treats NULL as the password "md5", and a missing
 # row as an empty password. Unknown roles share one name, since PgBouncer keeps each name in memory.
@@ -115,6 +117,7 @@ def configure(node: Node) -> Commands:
         "pause_script": PAUSE_SCRIPT,
         "drain_seconds": DRAIN_SECONDS,
         "pause_seconds": PAUSE_SECONDS,
+        "resume_seconds": RESUME_SECONDS,
         "paused": pools.paused_databases(node.cluster),
         "connection_limit": pools.connection_limit(node.cluster),
         "database_limits": pools.database_limits(node.cluster),
