@@ -5,10 +5,13 @@ from tests.testbed.hosts import secrets_file as _secrets_file
 from tests.testbed.hosts import selected as _selected
 from tests.testbed.hosts import virtual_ip as _virtual_ip
 from tests.testbed.system import EL_MIRROR as _EL_MIRROR
+from tests.testbed.system import System as _System
+from tests.testbed.system import record_of as _record_of
 from tests.testbed.system import system_of as _system_of
 
 _testbed, _ = _selected()
-_system = _system_of(_testbed)
+# pyinfra also runs this file for inventories/vagrant.py, which needs no testbed.
+_system = _system_of(_testbed) if _record_of(_testbed).exists() else _System("", "pgdg", 18)
 
 secrets_file = str(_secrets_file(_testbed))
 postgresql_version = _system.postgresql_version

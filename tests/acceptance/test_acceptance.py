@@ -1,6 +1,7 @@
 """What the acceptance test refuses, where it goes on, and what its report hides."""
 
 import re
+import runpy
 import subprocess
 from pathlib import Path
 
@@ -10,7 +11,7 @@ from pgha.errors import ClusterError
 from tests.acceptance import hosts, run
 from tests.acceptance.journey import Journey
 from tests.acceptance.report import Report
-from tests.support.clusters import cluster_with
+from tests.support.clusters import ROOT, cluster_with
 
 
 @pytest.mark.parametrize(
@@ -71,3 +72,9 @@ def test_nothing_is_destroyed_after_a_failed_deploy(tmp_path, monkeypatch):
     commands, report = take_all("deploy", tmp_path, monkeypatch)
     assert commands == ["deploy", "password"]
     assert "| Destroy | skipped |" in report
+
+
+def test_the_settings_beside_the_inventory_of_vagrant_load_without_a_testbed(tmp_path, monkeypatch):
+    monkeypatch.setattr("tests.testbed.system.STATE", tmp_path)
+    for name in ("docker", "vagrant"):
+        assert runpy.run_path(str(ROOT / f"inventories/group_data/{name}.py"))["secrets_file"]
