@@ -64,17 +64,17 @@ class Report:
     def hide(self, text: str) -> str:
         """Replace secrets, known names, the servers in URLs, and all addresses."""
         for secret in sorted(filter(None, self.secrets), key=len, reverse=True):
-            text = text.replace(secret, "<secret>")
+            text = text.replace(secret, "SECRET")
         names = "|".join(map(re.escape, sorted(filter(None, self.aliases), key=len, reverse=True)))
         if names:
             text = re.sub(rf"(?<![^\W_])(?:{names})(?![^\W_])", lambda m: self.aliases[m[0]], text)
-        text = re.sub(r"(?<=://)(?!<)[^\s/'\"]+", "<server>", text)
+        text = re.sub(r"(?<=://)(?!HOST\d)[^\s/'\"]+", "SERVER", text)
         return re.sub(f"{IPV4}|{IPV6}", _hide_address, text)
 
 
 def _hide_address(match: re.Match[str]) -> str:
     try:
-        return match[0] if ip_address(match[0]).is_loopback else "<address>"
+        return match[0] if ip_address(match[0]).is_loopback else "ADDRESS"
     except ValueError:  # such as a time
         return match[0]
 

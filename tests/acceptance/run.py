@@ -30,10 +30,10 @@ def new_report(cluster: Cluster) -> Report:
         # The name of a group, such as haproxy, is also that of a program.
         names = {host.address, *hosts.names(host.name)} - {*GROUPS, "localhost"}
         names |= {name.replace("-", "_").replace(".", "__") for name in names}  # Patroni's slots
-        report.aliases |= dict.fromkeys(names, f"<host{number}>")
+        report.aliases |= dict.fromkeys(names, f"HOST{number}")
     for store in cluster.pgbackrest.all_repositories:
         names = {getattr(store, key, None) or "" for key in STORE_NAMES}
-        report.aliases |= dict.fromkeys(names, "<store>")
+        report.aliases |= dict.fromkeys(names, "STORE")
     return report
 
 

@@ -17,16 +17,16 @@ from tests.support.clusters import ROOT, cluster_with
 @pytest.mark.parametrize(
     ("text", "hidden"),
     [
-        ("db1.corp.example and db1, not db10", "<host1> and <host1>, not db10"),
-        ("10.0.0.1:5432, 10.0.0.12/24 and 8.8.4.4.", "<host1>:5432, <address>/24 and <address>."),
-        ("fe80::1%eth0 [2001:db8::7]:22", "<address>%eth0 [<address>]:22"),
-        ("http://me:word@proxy.corp:3128/a", "http://<server>/a"),
-        ("password=s3cr3t+db1", "password=<secret>"),
+        ("db1.corp.example and db1, not db10", "HOST1 and HOST1, not db10"),
+        ("10.0.0.1:5432, 10.0.0.12/24 and 8.8.4.4.", "HOST1:5432, ADDRESS/24 and ADDRESS."),
+        ("fe80::1%eth0 [2001:db8::7]:22", "ADDRESS%eth0 [ADDRESS]:22"),
+        ("http://me:word@proxy.corp:3128/a", "http://SERVER/a"),
+        ("password=s3cr3t+db1", "password=SECRET"),
         ("at 12:30:01 on 127.0.0.1, Patroni 4.1.5", "at 12:30:01 on 127.0.0.1, Patroni 4.1.5"),
     ],
 )
 def test_the_report_hides(text, hidden):
-    aliases = dict.fromkeys(["db1", "db1.corp.example", "10.0.0.1", ""], "<host1>")
+    aliases = dict.fromkeys(["db1", "db1.corp.example", "10.0.0.1", ""], "HOST1")
     assert Report("1", aliases=aliases, secrets={"s3cr3t+db1", ""}).hide(text) == hidden
 
 
@@ -63,8 +63,8 @@ def take_all(failing, folder, monkeypatch):
 def test_the_journey_goes_on_after_a_failure(tmp_path, monkeypatch):
     commands, report = take_all("backup", tmp_path, monkeypatch)
     assert commands[-1] == "destroy"
-    assert re.search(r"\| Back up \| FAILED \| \d+ \| no <secret> \\\| x \|", report)
-    assert "## Back up: node2\n\n    node2 lost <address>" in report
+    assert re.search(r"\| Back up \| FAILED \| \d+ \| no SECRET \\\| x \|", report)
+    assert "## Back up: node2\n\n    node2 lost ADDRESS" in report
     assert "hunter22" not in report
 
 
