@@ -41,7 +41,8 @@ OWN_OPTIONS = {
 
 def test_every_task_runs_against_the_tripwires_or_has_a_reason():
     others = [task for tasks in tripwires.ELSEWHERE.values() for task in tasks]
-    assert sorted([*{task for task, _ in tripwires.STEPS}, *others]) == sorted(TASKS)
+    steps = (*tripwires.STEPS, *tripwires.MEMBER_STEPS, *tripwires.ADOPTION_STEPS)
+    assert sorted([*{task for task, _ in steps}, *others]) == sorted(TASKS)
 
 
 def test_the_manual_lists_the_unsafe_tasks():

@@ -57,6 +57,33 @@ STEPS = [
     ("upgrade --test", "pgha upgrade --major 18 --test"),
     ("upgrade --major", "pgha upgrade --major 18 --confirm pgha"),
 ]  # fmt: skip
+_REPLICA = "$(pgha status | awk '/ streaming/ { name = $1 } END { print name }')"
+# The same for test_tripwires_members.py, which has three members, and later two sites.
+MEMBER_STEPS = [
+    ("switchover", "pgha switchover -y"),
+    ("switchover --force", "pgha switchover --force -y"),
+    ("reinit", f"pgha reinit {_REPLICA} -y"),
+    ("reboot", f"pgha reboot {_REPLICA} -y"),
+    ("drill", "pgha drill postmaster-killed --confirm paris"),
+    ("rotate passwords", "pgha rotate passwords -y"),
+    ("rotate certificates", "pgha rotate certificates -y"),
+    ("rotate ca", "pgha rotate ca -y && pgha check"),
+    ("failover", "pgha failover --confirm paris"),
+    ("remove", "pgha remove node3 -y"),
+    ("site switch", "pgha -c ../lyon site switch"),
+    ("site promote", "pgha site promote --confirm paris"),
+    ("destroy", "pgha destroy --confirm paris"),
+]
+# The same for test_tripwires_adopted.py, which begins with a standalone server.
+ADOPTION_STEPS = [
+    ("adopt", "pgha adopt --confirm shop"),
+    ("adopt --undo", "pgha adopt --undo --confirm shop"),
+    ("adopt", "pgha adopt --confirm shop"),
+    ("upgrade --major", "pgha upgrade --major 18 --confirm shop"),
+    ("upgrade --undo", "pgha upgrade --undo --confirm shop"),
+    ("upgrade --major", "pgha upgrade --major 18 --confirm shop"),
+    ("upgrade --keep", "echo postgresql_version = 18 >>group_data/all.py; pgha upgrade --keep -y"),
+]
 # PostgreSQL leaves these no safe way. They warn, and docs/security.md lists them.
 UNSAFE = {
     "restore-table --put-back", "import", "import --status", "import --switch", "import --back",
@@ -68,14 +95,7 @@ ELSEWHERE = {
         "logs", "why", "live", "patronictl", "pgbackrest", "password", "client-certificate",
         "export-monitoring",
     },
-    "They are deploys": {"rotate passwords", "rotate certificates", "rotate ca"},
     "tests/templates/test_restore_script.py runs its script against the tripwires": {"clone"},
-    "They need more hosts, and enter a database of the users only with a deploy, the health"
-    " checks, or the facts that tests/operations/test_tripwires.py runs": {
-        "switchover", "switchover --force", "failover", "reinit", "reboot", "drill", "site switch",
-        "site promote", "upgrade --keep", "upgrade --undo", "adopt", "adopt --undo", "remove",
-        "destroy",
-    },
 }  # fmt: skip
 
 

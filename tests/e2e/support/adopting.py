@@ -58,7 +58,7 @@ def assert_nothing_is_lost(node: str, *clients: Client) -> None:
 def make_home(folder: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Make a folder the home directory of a user whose SSH configuration has the testbed's key."""
     config = folder / ".ssh" / "config"
-    config.parent.mkdir()
+    config.parent.mkdir(exist_ok=True)
     config.write_text(
         f"Host *\nIdentityFile {ssh_key(bed.NAME)}\nUserKnownHostsFile {known_hosts(bed.NAME)}\n"
     )
