@@ -127,7 +127,7 @@ class Journey:
         self._require_rows("acceptance_items")
 
     def destroy(self) -> None:
-        self.pgha("destroy", "--delete-backups", self.confirmed)
+        self.pgha("destroy", "--delete-backups", f"{self.confirmed} and its backups")
 
     def _create_and_drop(self, table: str) -> str:
         """Return a time at which the table has existed."""
