@@ -2,7 +2,8 @@
 
 from ctypes import CDLL, c_size_t, create_string_buffer
 
-from .records import PAGE_BYTES, Block, Record
+from ..common.formats import PAGE_BYTES
+from .records import Block, Record
 
 PGLZ, LZ4 = 0x04, 0x08
 

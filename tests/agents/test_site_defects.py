@@ -2,6 +2,8 @@
 
 import json
 from multiprocessing import get_context
+from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -18,23 +20,23 @@ class Sites:
     """A member below a folder, and the REST API of both sites. Its own site writes."""
 
     def __init__(self, root, monkeypatch):
-        self.root, self.patches = root, []
+        self.root, self.change = root, Mock(return_value=True)
         stored = {"source": SOURCE, "members": ["other:1"], "term": 1}
-        self.configs = {"own:1": {"ttl": 20, KEY: stored}, "other:1": {STANDBY: SOURCE}}
+        self.configs: Any = {"own:1": {"ttl": 20, KEY: stored}, "other:1": {STANDBY: SOURCE}}
         self.roles = {"own:1": "primary", "other:1": "standby_leader"}
         for name in OF_SITE_GUARD["file"]:
             self.path(name).parent.mkdir(parents=True, exist_ok=True)
         tls = [self.path(name) for name in OF_SITE_GUARD["file"][-3:]]
         for path, text in zip(tls, (CA.certificate, CA.certificate, CA.key), strict=True):
             path.write_text(text)
-        values = ["own:1", "own:1", ["own:1"], "a:b", *map(str, tls), str(root), str(root)]
+        values: Any = ["own:1", "own:1", ["own:1"], "a:b", *map(str, tls), str(root), str(root)]
         self.path(settings.FILE).write_text(json.dumps(settings.Settings(*values)._asdict()))
         monkeypatch.setattr(settings, "FILE", self.path(settings.FILE))
         for name in ("LAG", "METRICS", "HAD_PRIMARY"):
             monkeypatch.setattr(guard, name, self.path(getattr(guard, name)))
         monkeypatch.setattr(patroni.Patroni, "get", lambda _, *request: self.get(*request))
-        monkeypatch.setattr(patroni.Patroni, "change", lambda _, p: not self.patches.append(p))
-        monkeypatch.setattr(guard.os, "kill", lambda *_: pytest.fail("it has stopped Patroni"))
+        monkeypatch.setattr(patroni.Patroni, "change", self.change)
+        monkeypatch.setattr("os.kill", lambda *_: pytest.fail("it has stopped Patroni"))
 
     def path(self, name):
         return self.root / str(name).lstrip("/")
@@ -78,10 +80,11 @@ def story(defect, tmp_path, monkeypatch):
     service.step()
     sites.roles["own:1"] = "replica"
     guard.main("allow")
-    assert sites.patches == []
+    assert not sites.change.called
 
     sites.roles |= {"own:1": "primary", "other:1": "primary"}
     sites.configs["other:1"] = {KEY: {"term": 2}}
     service.step()
     # Without that key, this site has no other one.
-    assert [patch[STANDBY] for patch in sites.patches] == ([] if defect.name == KEY else [SOURCE])
+    sources = [call.args[0][STANDBY] for call in sites.change.call_args_list]
+    assert sources == ([] if defect.name == KEY else [SOURCE])

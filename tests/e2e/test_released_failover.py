@@ -28,7 +28,7 @@ def take_one_step(*options):
     """Kill a deploy after its first operation that changes a host; return that one's name or ""."""
     command, name, has_changed, log = bed.command("deploy.py", "-y", *options), "", False, []
     with subprocess.Popen(command, cwd=bed.ROOT, stderr=subprocess.PIPE, text=True) as deploy:
-        for line in deploy.stderr:
+        for line in deploy.stderr or ():
             log.append(line)
             if bed.STARTING in line and has_changed:
                 deploy.kill()
