@@ -61,7 +61,8 @@ def inventory(released: Path) -> Path:
     login = {"ssh_key": ssh_key(bed.NAME), "ssh_known_hosts_file": known_hosts(bed.NAME)}
     options = "".join(f', "{name}": "{value}"' for name, value in login.items())
     text = (folder / "inventory.py").read_text().replace('"deploy"', f'"deploy"{options}')
-    (folder / "inventory.py").write_text(text.replace("10.0.0.", f"{SUBNETS[bed.NAME]}."))
+    examples = r"10\.0\.0\.|192\.0\.2\."
+    (folder / "inventory.py").write_text(re.sub(examples, f"{SUBNETS[bed.NAME]}.", text))
     settings, version = folder / "group_data" / "all.py", system_of(bed.NAME).postgresql_version
     settings.write_text(
         settings.read_text().replace("10.0.0.0/8", "172.30.0.0/16")
