@@ -30,6 +30,12 @@ def filled():
     fill(DATABASE, OWNER, HOSTILE | SINCE_17, primary)
 
 
+def do_all_confirm():
+    """Query the primary: etcd still has the state from before a re-creation."""
+    query = "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'"
+    return int(bed.sql(PARIS.leader(), query)) == len(PARIS.nodes) - 1
+
+
 def leave_no_primary():
     """Stop a primary that has committed alone, so that the gate refuses the replicas."""
     primary = PARIS.leader()
@@ -57,6 +63,7 @@ def prepare(task):
         bed.on("node3", "systemctl stop patroni")
     else:
         PARIS.wait_writing()
+        bed.wait_until("synchronous standbys", do_all_confirm, deadlines.REJOIN)
     if task == "failover":
         leave_no_primary()
     elif task == "remove":

@@ -67,7 +67,7 @@ MEMBER_STEPS = [
     ("drill", "pgha drill postmaster-killed --confirm paris"),
     ("rotate passwords", "pgha rotate passwords -y"),
     ("rotate certificates", "pgha rotate certificates -y"),
-    ("rotate ca", "pgha rotate ca -y && pgha check"),
+    ("rotate ca", "pgha rotate ca prepare -y && pgha rotate ca replace -y && pgha check"),
     ("failover", "pgha failover --confirm paris"),
     ("remove", "pgha remove node3 -y"),
     ("site switch", "pgha -c ../lyon site switch"),
