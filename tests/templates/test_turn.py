@@ -1,7 +1,5 @@
 """pgha-turn runs a scheduled job on exactly one member."""
 
-import time
-
 import pytest
 
 from tests.support.rendered import text_of
@@ -10,7 +8,7 @@ from tests.support.stubs import Host
 SCRIPT, BACKUP, CHECK = "/usr/local/sbin/pgha-turn", "pgbackrest-backup@full", "pgha-check@verify"
 RESULT = "/var/lib/pgha/metrics/pgha_check_verify.prom"
 ETCDCTL = 'case $1 in lock) shift 5; exec "$@" ;; get) cat ~/record ;; put) cat >~/record ;; esac'
-LATER = int(time.time()) + 3600
+LATER = 9_000_000_000
 
 
 @pytest.fixture
