@@ -51,7 +51,7 @@ def test_members_with_different_versions_of_the_gate():
     """The survivors have one version each. In the second failover, both have the new one."""
     for count in (1, 2):
         replicas = [name for name in bed.NODES if name != bed.primary()]
-        step = take_one_step("--data=phases=patroni", f"--limit={','.join(replicas[:count])}")
+        step = take_one_step("--data=phases=patroni", *(f"--limit={n}" for n in replicas[:count]))
         assert "gate" in step
         lose_the_primary(f"{step} on {count} of 2 replicas")
 
