@@ -1,4 +1,4 @@
-# actionlint has checked this workflow, but GitHub has never run it.
+# GitHub has never run this workflow.
 name: ci
 on:
   push:
