@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from threading import Event
@@ -75,7 +76,7 @@ class Voting:
         if step is votes.Step.VOTE:
             if votes.is_lost(keys, voter):
                 self._prober.give_up(keys.leader_address)
-            Path(status.VOTED).touch()
+            self._note_vote()
             etcd.commit(votes.vote(keys, voter), keys)
         elif step is votes.Step.WITHDRAW:
             etcd.commit(votes.withdrawal(voter.name), keys)
@@ -102,12 +103,16 @@ class Voting:
         if not (name := votes.requested_successor(keys)):
             return False
         if keys.leader != settings.name:
-            Path(status.VOTED).touch()
+            self._note_vote()
             return False
         is_due = settings.postgres.wait_shut_down(seconds)
         if is_due and self._etcd.commit(votes.handover(keys, name), keys):
             print(f"passed the leader lock to {name}: PostgreSQL has shut down for a switchover")
         return True
+
+    def _note_vote(self) -> None:
+        with suppress(OSError):  # the note only saves time, so the vote must not depend on it
+            Path(status.VOTED).touch()
 
     def _observe(self, keys: Keys) -> votes.Voter:
         settings = self._settings()
