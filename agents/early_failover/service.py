@@ -83,7 +83,7 @@ class Service:
         """Try what only a failover would use, so that a defect shows before that."""
         if self.settings.has_gate:
             done = subprocess.run([PRE_PROMOTE, "test"], capture_output=True, text=True, timeout=30)
-            if done.stdout.strip() != pre_promote.READY:
+            if done.returncode or done.stdout.strip() != pre_promote.READY:
                 reason = "".join(done.stderr.splitlines()[-1:])
                 raise RuntimeError(reason or f"{PRE_PROMOTE} does not run the gate")
             self.fence.check_writable()

@@ -4,6 +4,7 @@
 
 + run: watch both sites, and take the steps of the protocol
 + allow: Patroni's pre_promote; it succeeds when this member may be promoted
++ test: succeed, to show that this program can start
 + status: print both sites and the lag as JSON
 + request, promote: start a planned change to this site, or promote it at once
 """
@@ -151,7 +152,7 @@ def had_primary(ttl: int) -> bool:
 
 
 def main(name: str) -> None:
-    if name == "allow" and had_primary(LEAST_TTL):
+    if name == "test" or (name == "allow" and had_primary(LEAST_TTL)):
         return  # before any file is read: a damaged one must not stop a failover
     commands = (Guard.run, Guard.allow, Guard.status, Guard.request, Guard.promote)
     {command.__name__: command for command in commands}[name](Guard())

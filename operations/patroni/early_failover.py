@@ -10,9 +10,9 @@ from typing import Any
 from agents import early_failover
 from agents.early_failover import fence, settings, status
 from agents.early_failover.settings import PRE_PROMOTE, Settings
+from facts import sites
 from facts.gate import GateState
 from operations import Commands, operation, run
-from operations.patroni import site
 from operations.util import files, programs, services, textfiles
 from operations.util.files import File
 from operations.util.reading import read_if_up
@@ -104,7 +104,7 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
         is_early=node.cluster.general.early_failover,
         replaces_hanging=node.cluster.general.replace_hanging,
     )
-    site_guard = site.pre_promote(node.cluster)
+    site_guard = sites.PROGRAM if node.cluster.other else ""
     script = files.render("patroni/pgha-pre-promote.j2", program=PROGRAM, site_guard=site_guard)
     return [
         File(settings.FILE, f"{content}\n", "root", "postgres", "640"),
