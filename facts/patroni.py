@@ -180,6 +180,24 @@ def _lsn(answer: dict[str, Any], key: str) -> int:
     return int((answer.get("xlog") or {}).get(key) or 0)
 
 
+class PrimaryTimeline(_RestApi[dict[str, int]]):
+    """Return the timeline of this member by its system identifier, if it is the primary.
+
+    A replica that was promoted by hand lacks the leader lock, so Patroni does not report it.
+    """
+
+    default = dict
+
+    @override
+    def command(self, url: str) -> StringCommand:
+        return StringCommand(PATRONI_CURL, QuoteString(f"{url}/primary"), "2>/dev/null || true")
+
+    @override
+    def process(self, output: list[str]) -> dict[str, int]:
+        answer = json.loads("\n".join(output))
+        return {answer.get("database_system_identifier", ""): answer.get("timeline", 0)}
+
+
 class PatroniConfig(_RestApi[dict[str, Any] | None]):
     """Return the dynamic configuration, which Patroni keeps in etcd."""
 

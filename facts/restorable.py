@@ -16,6 +16,21 @@ from pgha.wal import parse_lsn
 HISTORY = re.compile(r"history ([0-9A-F]{8})\.history")
 FILE_MISSING, NOT_DECRYPTED = "55", "95"  # exit statuses of pgBackRest
 SEGMENT = re.compile(r"[0-9A-F]{24}")
+# Reads the names of the segments in the directory $1, and prints their timeline in use unless that is
+# the newest one. The cluster has continued on an older one if its WAL both reaches further and was
+# archived later. After a restore, only the first is true; after a failover, only the second.
+OLDER_TIMELINE = r"""older_timeline() (
+    archived() {
+        backrest repo-ls --output=json --filter="^$2-" "$1/${2%????????}" |
+            sed -n 's/.*"time":\([0-9]*\).*/\1/p'
+    }
+    names=$(cut -c 1-24 | LC_ALL=C sort)
+    newest=$(echo "$names" | tail -n 1)
+    furthest=$(echo "$names" | LC_ALL=C sort -k 1.9 | tail -n 1)
+    [ "$furthest" != "$newest" ] || exit 0
+    [ "$(archived "$1" "$furthest")" -gt "$(archived "$1" "$newest")" ] || exit 0
+    echo $((0x${furthest%????????????????}))
+)"""
 
 
 class Restorable(TypedDict):
@@ -122,7 +137,7 @@ class BackupTablespaces(PgbackrestFact[dict[str, list[str]] | None]):
 class ArchiveListing(PgbackrestFact[Archive | None]):
     """Return the WAL archive of the present database, or None if it cannot be read.
 
-    + histories: also read the history files, each with a call of pgBackRest
+    + histories: also read the content of the history files, each with a call of pgBackRest
     + database: the number of an earlier database, whose archive is read instead
     """
 
@@ -132,20 +147,20 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         database: int = 0, as_of: str = "",
     ) -> StringCommand:  # fmt: skip
         archive = shlex.quote(f"archive/{stanza}")
-        read = (
-            " for name in $(echo \"$names\" | grep -E '^[0-9A-F]{8}[.]history$'); do"
-            f' echo "history $name"; backrest repo-get {archive}/"$id/$name"; done;'
-        )
+        read = ' backrest repo-get "$path/$name";' if histories else ""
         # There is one archive per major version or system identifier, such as 17-1 and 18-2. The
         # last one is in use.
         return StringCommand(
-            f"{_backrest(stanza, repository, config, as_of)}"
+            f"{_backrest(stanza, repository, config, as_of)} {OLDER_TIMELINE};"
             f" if ids=$(backrest repo-ls {archive}) &&"
             f" id=$(echo \"$ids\" | grep -E '^[0-9]+-{database or '[0-9]+'}$'"
             " | sort -t- -k2n | tail -n1) &&"
-            f' names=$(backrest repo-ls --recurse {archive}/"$id"); then echo "$names"'
-            " | sed -nE 's|^.*/([0-9A-F]{24})-[0-9a-f]{40}.*$|\\1|p' | sort -u;"
-            f"{read if histories else ''} echo end; else echo unknown; fi"
+            f' path={archive}/$id && names=$(backrest repo-ls --recurse "$path"); then'
+            ' segments=$(echo "$names"'
+            " | sed -nE 's|^.*/([0-9A-F]{24})-[0-9a-f]{40}.*$|\\1|p' | sort -u);"
+            ' echo "$path $(echo "$segments" | older_timeline "$path")"; echo "$segments";'
+            " for name in $(echo \"$names\" | grep -E '^[0-9A-F]{8}[.]history$'); do"
+            f' echo "history $name";{read} done; echo end; else echo unknown; fi'
         )
 
     @override
@@ -153,7 +168,7 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         if output[-1] != "end":
             return None
         segments, histories, timeline = set[str](), dict[int, str](), 0
-        for line in output[:-1]:
+        for line in output[1:-1]:
             if match := HISTORY.fullmatch(line):
                 timeline = int(match[1], 16)
                 histories[timeline] = ""
@@ -161,7 +176,8 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
                 segments.add(line)
             elif timeline:
                 histories[timeline] += f"{line}\n"
-        return Archive(frozenset(segments), histories)
+        path, _, in_use = output[0].partition(" ")
+        return Archive(frozenset(segments), histories, int(in_use or 0), path)
 
 
 class StanzaIsDamaged(PgbackrestFact[bool | None]):

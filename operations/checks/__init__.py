@@ -85,6 +85,10 @@ CHECKS = (
         # Segments are pushed in parallel, so a later one may arrive first.
         patience=lambda *_: 5,
     ),
+    Check(
+        "timelines", "pgbackrest", "first", archive.collect_timelines, archive.timelines,
+        is_optional=True,
+    ),
     Check("backup", "pgbackrest", "first", backups.collect, backups.backup),
     Check("backup_verify", "pgbackrest", "first", backups.collect_results, backups.backup_verify),
     Check("restore_test", "pgbackrest", "first", backups.collect_results, backups.restore_test),

@@ -5,17 +5,18 @@ from collections.abc import Mapping, Sequence
 
 from facts.archive import LIMIT, ArchiveBacklog, ArchivedSegment, WalQueue
 from facts.pgbackrest import PgbackrestInfo, Repository
-from facts.restorable import ArchiveListing
+from facts.restorable import ArchiveListing, RestorableBackups
 from operations import run
 from operations.checks.patroni import way_back_on
 from operations.checks.result import NOTHING, CheckResult, result
 from operations.pgbackrest import claim, repositories
-from operations.postgresql import switch_wal
+from operations.postgresql import switch_wal, timeline
 from operations.util.reading import read, read_if_up
 from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.procedures.restore.pitr import Archive
 from pgha.secrets import Secrets
+from pgha.text import VERBATIM
 
 # A segment usually arrives within a second; an asynchronous archiver that lags gets a minute.
 ARCHIVE_SECONDS = 60
@@ -209,3 +210,36 @@ def wal_gaps(
         ' "A backup check failed" in docs/backups.md.'
     )
     return result("; ".join(evidence), problems, hint)
+
+
+def collect_timelines(node: Node, secrets: Secrets) -> object:
+    """Return the archives if one has a stray timeline. They are read before the primary."""
+    archives = [*collect_segments(node, secrets)[1].values()]
+    if not any(archive and len(archive.timelines) > 1 for archive in archives):
+        return NOTHING
+    own = timeline(node.cluster)
+    known = {n: a.of_primary(*own.values()) for n, a in enumerate(archives, 1) if a and own}
+    strays = {number: each for number, each in known.items() if each.strays}
+    # The empty cluster on new hosts has timeline 1, and the archive of another database.
+    backups = read(RestorableBackups, stanza=node.cluster.stanza) if strays else None
+    return (strays,) if backups and backups["system"] in own else NOTHING
+
+
+def timelines(_: Cluster, archives: Mapping[int, Archive]) -> CheckResult:
+    """No repository has a timeline that is newer than that of the primary.
+
+    A replica that was promoted by hand leaves one. It appears in the report only if it fails.
+    Do: See "The archive has a stray timeline" in docs/backups.md.
+
+    + archives: by the number of their repository
+    """
+    problems, commands = [], []
+    for number, archive in archives.items():
+        for stray in archive.strays:
+            problems.append(
+                f"the archive has timeline {stray}, but the primary writes {archive.timeline}"
+            )
+            remove = f"{VERBATIM}pgha pgbackrest --repo={number} --recurse repo-rm"
+            commands += [f"{remove} {path}" for path in archive.paths_of(stray)]
+    hint = 'Read "The archive has a stray timeline" in docs/backups.md. This deletes it:'
+    return result("", problems, "\n".join([hint, *commands]))

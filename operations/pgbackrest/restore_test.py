@@ -5,6 +5,7 @@ import shlex
 from pyinfra import host
 
 from facts.as_owner import AS_OWNER
+from facts.restorable import OLDER_TIMELINE
 from operations import Commands, operation, run
 from operations.pgbackrest import repositories, site, turns
 from operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
@@ -99,6 +100,7 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
         bin=node.platform.postgresql_bin,
         config=RESTORE_TEST_CONFIG,
         keep_reserve=repositories.KEEP_RESERVE,
+        older_timeline=OLDER_TIMELINE,
         wal_mib=2 * wal_mib,
         libraries=shlex.quote(parameters.get(PRELOAD, "")),
         query=shlex.quote(settings.restore_test_query),

@@ -9,11 +9,12 @@ from pyinfra import host
 from pyinfra.api import StringCommand
 
 from facts.archive import SwitchedWal
+from facts.patroni import PrimaryTimeline
 from facts.postgresql import StoredVerifiers, Verifiers
 from operations import Commands, operation, run
-from operations.util.reading import read
+from operations.util.reading import read, read_if_up
 from operations.util.wait import look_at, wait_until
-from pgha.cluster import Node
+from pgha.cluster import Cluster, Node
 from pgha.postgres import session
 from pgha.secrets import Secrets
 from pgha.secrets.scram import is_verifier_of, verifier
@@ -106,3 +107,10 @@ def switch_wal(node: Node) -> str | None:
             if segment:
                 return segment
     return None
+
+
+def timeline(cluster: Cluster) -> dict[str, int]:
+    """Return the primary's timeline by its system identifier; {} if this run has no primary."""
+    members = (m for m in cluster.postgres_members if m.name in run.active_hosts())
+    answers = (read_if_up(PrimaryTimeline, m.name, True, url=cluster.rest_url(m)) for m in members)
+    return next(filter(None, answers), {})

@@ -26,6 +26,7 @@ from operations.procedures.psql import Tools
 from operations.procedures.restore.source import (
     BackupSource,
     archive_now,
+    ignored,
     read_repository,
 )
 from operations.util import programs
@@ -77,7 +78,7 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
     backups, archive = read_repository(source, Target("latest"))
     if not archive.segments:
         raise ClusterError("the repository has no WAL", "Run `pgha check` to see why.")
-    history = pitr.timeline_history(archive, archive.newest_timeline)
+    history = pitr.timeline_history(archive, archive.timeline)
     request = Request(
         pgbackrest=[
             "env", *source.variables, "nice", "pgbackrest", f"--config={RESTORE_TEST_CONFIG}",
@@ -90,7 +91,7 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
         since=question.since, until=question.until, catalog=catalog,
     )  # fmt: skip
     result = _search(node, request)
-    notes += result["notes"]
+    notes += [*result["notes"], *ignored(archive)]
     for name, reason in [*result["gaps"].items()][:1]:
         gaps = count(len(result["gaps"]), "WAL segment")
         notes.append(f"could not search {gaps}, first {name}: {reason}")

@@ -1,5 +1,6 @@
 """pgha-archive-get, PostgreSQL's restore_command: when it queries the repository, and when not."""
 
+import json
 import os
 import subprocess
 import time
@@ -21,7 +22,7 @@ class Archive:
         text = files.render(
             "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder, unreachable="",
             controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
-            other=None, is_delayed=is_delayed,
+            other=None, is_delayed=is_delayed, name="node2", curl="sh curl", rest_url="",
         )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"
@@ -249,3 +250,21 @@ def test_a_delayed_replica_looks_for_a_timeline_every_five_seconds(tmp_path: Pat
     archive.age(f"looked-{HISTORY}", 6)
     archive.set_status(UNREACHABLE)
     assert archive.get(NEXT) == 1
+
+
+@pytest.mark.parametrize(
+    ("leader", "status"),
+    [
+        ({}, 1),
+        ({"timeline": 3}, 0),
+        ({"timeline": 10}, 0),
+        ({"name": "node2"}, 0),
+        ({"role": "standby_leader"}, 0),
+        ({"role": "replica"}, 0),
+    ],
+)
+def test_a_replica_gets_no_timeline_that_is_newer_than_the_primarys(archive, leader, status):
+    member = {"name": "node1", "role": "leader", "state": "running", "port": 5432, "timeline": 2}
+    members = [member | leader, member | {"name": "node3", "role": "replica", "timeline": 3}]
+    (archive.folder / "curl").write_text(f"echo '{json.dumps({'members': members})}'")
+    assert [archive.get(HISTORY), archive.get(HISTORY)] == [1, status]

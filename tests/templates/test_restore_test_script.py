@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from facts.restorable import OLDER_TIMELINE
 from operations.util import files
 from tests.support.clusters import cluster_with
 
@@ -115,7 +116,7 @@ class RestoreTest:
             "restore/pgha-restore-test.j2", cluster=cluster, bin=self.folder, config="/etc/x.conf",
             keep_reserve="./keep-reserve",
             libraries="pgaudit",
-            wal_mib=1024,
+            wal_mib=1024, older_timeline=OLDER_TIMELINE,
             query=query, expected=expected,
         )  # fmt: skip
         return text.replace("/data/pgha-restore-test", str(self.work))

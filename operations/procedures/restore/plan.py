@@ -38,6 +38,7 @@ class RestorePlan:
     + repository: the number that pgBackRest's options have for the repository
     + origin: the stanza of the cluster that is cloned, or ""
     + is_other_database: the running cluster has another database system identifier
+    + stray: the newest timeline in the archive, if the cluster has not written it
     + as_of: the repository is read as it was at this time, or ""
     """
 
@@ -52,6 +53,7 @@ class RestorePlan:
     origin: str = ""
     is_other_database: bool = False
     as_of: str = ""
+    stray: int = 0
 
     @property
     def is_undo(self) -> bool:

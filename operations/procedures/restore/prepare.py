@@ -24,6 +24,7 @@ from operations.procedures.restore.plan import (
 from operations.procedures.restore.source import (
     BackupSource,
     abandoned,
+    ignored,
     own_repository,
     read_repository,
     read_tablespaces,
@@ -133,6 +134,7 @@ def new_plan(
     notes = [
         *_check_main_repository(cluster, source, is_other),
         *abandoned(recovery_target, path, archive),
+        *ignored(archive),
     ]
     path = skip_tablespaces(path, read_tablespaces(source, path))
     needed_mib = _require_space(cluster, path, hosts)
@@ -150,6 +152,7 @@ def new_plan(
         origin=source.stanza if source.config else "",
         is_other_database=is_other,
         as_of=source.as_of,
+        stray=max(archive.strays, default=0),
     )
     backup = path.backups[0]
     older = f", or one of {len(path.backups) - 1} older backups" if len(path.backups) > 1 else ""

@@ -145,7 +145,8 @@ def promote(node: Node, plan: RestorePlan) -> Commands:
             )
         highest = max(plan.highest, archive.newest_timeline)
         is_own_latest = plan.target == "latest" and not (plan.origin or plan.as_of)
-        desired = script_files(node, plan, highest if is_own_latest else plan.timeline, highest)
+        follows_failover = is_own_latest and highest != plan.stray
+        desired = script_files(node, plan, highest if follows_failover else plan.timeline, highest)
         changed = files.differing(desired, files.read(desired))
         yield from files.write(changed, "systemctl daemon-reload")
     yield from _run_step(cluster, "promote")

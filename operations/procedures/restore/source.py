@@ -153,7 +153,18 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
             f"{source.name} has no backups as of {source.as_of}",
             "Use a time before they were deleted. The bucket must have kept versions since then.",
         )
+    if len(archive.timelines) > 1 and not (source.config or source.as_of):
+        archive = archive.of_primary(postgresql.timeline(run.cluster()).get(backups["system"]))
     return backups, archive
+
+
+def ignored(archive: Archive) -> list[str]:
+    """Return a note for each stray timeline."""
+    return [
+        f"timeline {stray} is ignored, since the cluster has continued on {archive.timeline}: see"
+        ' "The archive has a stray timeline" in docs/backups.md'
+        for stray in archive.strays
+    ]
 
 
 def archive_now(node: Node, source: BackupSource) -> list[str]:

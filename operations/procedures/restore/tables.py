@@ -15,6 +15,7 @@ from operations.procedures.restore.plan import stamp
 from operations.procedures.restore.source import (
     BackupSource,
     abandoned,
+    ignored,
     read_repository,
     selected_repository,
 )
@@ -84,13 +85,15 @@ def recovery_to(source: BackupSource, target: Target) -> Recovery:
     backups, archive = read_repository(source, target)
     path = find_path(target, backups["backups"], archive, backups["now"])
     number = backups["database"]
-    timeline = "current" if target.kind == "backup" else "latest"
+    # A named timeline needs its history file, which a young repository may lack.
+    is_current = all(backup.timeline == path.timeline for backup in path.backups)
+    timeline = "current" if is_current else path.timeline
     return Recovery(
         settings=f"recovery_target_timeline = '{timeline}'\nrecovery_target_action = promote\n"
         f"recovery_target_inclusive = {target.inclusive}\n{target.recovery_setting}",
         backups=tuple(backup.label for backup in path.backups),
         size=max(backup.size for backup in path.backups),
-        notes=tuple(abandoned(target, path, archive)),
+        notes=(*abandoned(target, path, archive), *ignored(archive)),
         earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
         variables=tuple(source.variables),
     )

@@ -5,7 +5,7 @@ show whether a transaction or a restore point is in the archived WAL.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import pairwise
 
@@ -38,15 +38,44 @@ class Backup:
 
 @dataclass(frozen=True)
 class Archive:
-    """The WAL archive: names of segments, and the content of history files by timeline ID."""
+    """The WAL archive: names of segments, and the content of history files by timeline ID.
+
+    + in_use: the cluster's timeline, if something shows that it is not the newest one
+    + path: in the repository
+    """
 
     segments: frozenset[str]
     histories: Mapping[int, str]
+    in_use: int = 0
+    path: str = field(default="", compare=False)
+
+    @property
+    def timelines(self) -> set[int]:
+        return {int(name[:8], 16) for name in self.segments} | set(self.histories)
 
     @property
     def newest_timeline(self) -> int:
-        timelines = {int(name[:8], 16) for name in self.segments}
-        return max(timelines | set(self.histories), default=0)
+        return max(self.timelines, default=0)
+
+    @property
+    def timeline(self) -> int:
+        """The timeline that restores follow."""
+        return self.in_use or self.newest_timeline
+
+    @property
+    def strays(self) -> list[int]:
+        """The newer timelines, such as that of a replica that was promoted by hand."""
+        own = self.timeline
+        return sorted(timeline for timeline in self.timelines if timeline > own)
+
+    def of_primary(self, timeline: int | None) -> "Archive":
+        """Return the archive of a cluster whose primary writes this timeline, if it has one."""
+        return replace(self, in_use=timeline) if timeline and timeline in self.timelines else self
+
+    def paths_of(self, timeline: int) -> list[str]:
+        """Return the directories with the segments of a timeline, and then its history file."""
+        names = sorted({name[:16] for name in self.segments if int(name[:8], 16) == timeline})
+        return [f"{self.path}/{name}" for name in (*names, f"{timeline:08X}.history")]
 
 
 @dataclass(frozen=True)
@@ -73,7 +102,7 @@ def timeline_history(archive: Archive, timeline: int) -> tuple[HistoryEntry, ...
     has no WAL of earlier timelines, so the file is not needed there.
     """
     if timeline > 1 and timeline not in archive.histories:
-        if {int(name[:8], 16) for name in archive.segments} == {timeline}:
+        if min(archive.timelines, default=0) == timeline:
             return (HistoryEntry(timeline, 0, None),)
         raise ClusterError(
             f"the archive lacks the history file of timeline {timeline}",
@@ -144,7 +173,7 @@ def find_path(
             f"{target.value} is in the future (on the repository host it is {_format_time(now)})",
             "Use latest to replay all archived WAL.",
         )
-    timeline = archive.newest_timeline
+    timeline = archive.timeline
     history = timeline_history(archive, timeline)
     if target.kind == "before" and not contains(history, target.timeline, target.lsn):
         raise ClusterError(
@@ -155,7 +184,7 @@ def find_path(
     usable.sort(key=lambda backup: backup.stop_time, reverse=True)
     if not usable:
         raise ClusterError(
-            f"no backup belongs to the history of timeline {timeline}, the newest one",
+            f"no backup belongs to the history of timeline {timeline}, the current one",
             "Use the label of a backup as the target. It restores the state at the backup's end.",
         )
     # PostgreSQL cannot stop recovery before the end of the backup.
