@@ -19,7 +19,14 @@ from pyinfra.connectors.util import make_unix_command
 from pyinfra.context import ctx_inventory, ctx_state
 
 # The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
-ASKPASS = "IFS= read -r P; export P SUDO_ASKPASS=/usr/bin/printenv; exec sudo -A -p P"
+# sudo-rs adds text to the prompt, so it gets a script that ignores its argument.
+ASKPASS = (
+    "IFS= read -r P; export P SUDO_ASKPASS=/usr/bin/printenv;"
+    " if sudo -V 2>&1 | grep -q ^sudo-rs; then"
+    " SUDO_ASKPASS=${XDG_RUNTIME_DIR:-$HOME}/.pgha-askpass;"
+    """ (umask 077; printf '#!/bin/sh\\nexec printenv P\\n' >"$SUDO_ASKPASS.$$") &&"""
+    ' chmod u+x "$SUDO_ASKPASS.$$" && mv "$SUDO_ASKPASS.$$" "$SUDO_ASKPASS"; fi; exec sudo -A -p P'
+)
 
 
 def after_inventory(action: Callable[[], object]) -> None:
