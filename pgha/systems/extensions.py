@@ -37,6 +37,8 @@ KNOWN = {
     "postgis_topology": POSTGIS,
     "vector": Extension("postgresql-{}-pgvector", "pgvector_{}"),
 }
+# PGDG has another release of these extensions for one major version.
+OTHER_NAMES = {"pgaudit_15": "pgaudit17_15", "postgis36_19": "postgis37_19"}
 
 
 def to_install(extensions: frozenset[str], packages: Iterable[str]) -> frozenset[str]:

@@ -6,7 +6,7 @@ from enum import StrEnum
 from typing import Literal
 
 from pgha.metrics import EXPORTERS
-from pgha.systems.extensions import KNOWN
+from pgha.systems.extensions import KNOWN, OTHER_NAMES
 
 # A command that prints Patroni's interpreter, which has PyYAML. The system's own may be older.
 PATRONI_PYTHON = 'grep -om1 "/usr/bin/python[0-9.]*" /usr/bin/patroni'
@@ -151,7 +151,8 @@ class Platform:
         if "pgbackrest" in groups:
             # Restore tests need PostgreSQL's server and amcheck.
             names += ["pgbackrest", *self._servers]
-            names.append("python3" if self.is_debian else "python3.12")  # for `pgha accidents`
+            # For `pgha accidents`. The system's Python is too old on these releases.
+            names.append("python3.12" if self.release in ("8", "9") else "python3")
             names.append("openssh-client" if self.is_debian else "openssh-clients")
         if "monitoring" in groups:
             names += ["prometheus", self.alertmanager]
@@ -163,8 +164,9 @@ class Platform:
     def _extension_packages(self, extensions: Iterable[str]) -> list[str]:
         """Return the packages of extensions. Restored copies of the data need them, too."""
         known = [KNOWN[name] for name in sorted(extensions) if name in KNOWN]
-        names = [extension.debian if self.is_debian else extension.el for extension in known]
-        return [name.format(self.postgresql_version) for name in names if name]
+        patterns = [extension.debian if self.is_debian else extension.el for extension in known]
+        names = [pattern.format(self.postgresql_version) for pattern in patterns if pattern]
+        return [OTHER_NAMES.get(name, name) for name in names]
 
     @property
     def _servers(self) -> list[str]:
