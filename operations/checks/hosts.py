@@ -17,7 +17,8 @@ from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.procedures.upgrade.minor import Update, own_packages
 from pgha.secrets import Secrets
-from pgha.systems.versions import UNTESTED_HINT, Feature, Program, untested
+from pgha.settings.stores import S3Store
+from pgha.systems.versions import NEWER_HINT, UNTESTED_HINT, Feature, Program, untested
 from pgha.tasks import command
 from pgha.text import count
 from pgha.tls import CA_FILE
@@ -121,6 +122,7 @@ class Versions(NamedTuple):
     etcd: str
     security: Sequence[Update] | None
     untested: Sequence[str] = ()
+    can_read_old_versions: bool = True
 
 
 def collect_versions(node: Node, _: Secrets) -> Versions:
@@ -130,13 +132,16 @@ def collect_versions(node: Node, _: Secrets) -> Versions:
     security = updates and [u for u in updates if u.is_security and u.package in own]
     installed = packages.versions(node, node.name)
     etcd = installed.get(Program.ETCD.package(node.platform), "")
-    return Versions(etcd, security, (*untested(node.platform, installed),))
+    uses_s3 = node.takes_backups and isinstance(node.cluster.pgbackrest.bucket, S3Store)
+    can_read = not uses_s3 or packages.supports(node, Feature.MANY_VERSIONS)
+    return Versions(etcd, security, (*untested(node.platform, installed),), can_read)
 
 
 def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
     """No package of the cluster has a pending security update, or is newer than pgha's tests.
 
-    It only warns. Each minor release of PostgreSQL from PGDG counts as a security update.
+    It only warns. Each minor release of PostgreSQL from PGDG counts as a security update. It also
+    warns if pgBackRest is too old to restore deleted backups from the versions in S3.
     Do: See "Install minor releases" in docs/upgrades.md.
     """
     if not found:
@@ -150,6 +155,8 @@ def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
         return CheckResult("warning", f"security updates: {pending}", f"Run {command('upgrade')}.")
     if newer := dict.fromkeys(sentence for each in found.values() for sentence in each.untested):
         return CheckResult("warning", "; ".join(newer), UNTESTED_HINT)
+    if not all(each.can_read_old_versions for each in found.values()):
+        return CheckResult("warning", Feature.MANY_VERSIONS.limit, NEWER_HINT)
     if unread := [name for name, each in found.items() if each.security is None]:
         hint = f"Run {command('upgrade', preview='yes')}, which downloads the package lists."
         return CheckResult("warning", f"could not list the updates of {', '.join(unread)}", hint)

@@ -123,9 +123,11 @@ def versions(node: Node, name: str) -> dict[str, str]:
 def supports(node: Node, feature: Feature) -> bool:
     """Return whether this host's version of a program has a feature.
 
-    A dry run on a bare host assumes the newest version.
+    On a bare host, this is the version that the plan installs; without a plan, the newest one.
     """
-    version = versions(node, node.name).get(feature.program.package(node.platform))
+    planned = side_effects.planned().get(node.name)
+    known = {**(planned.versions if planned else {}), **versions(node, node.name)}
+    version = known.get(feature.program.package(node.platform))
     return version is None or feature.is_in(version)
 
 

@@ -32,11 +32,14 @@ def _remote(bucket: Bucket, secrets: Secrets, name: str) -> dict[str, object]:
     """Return rclone's options for a bucket."""
     keys = {key: secrets.key(name, key).strip() for key in bucket.keys}
     if isinstance(bucket, S3Store):
+        # With KMS, an ETag is no MD5 sum, and rclone would take each copy for corrupted.
+        kms = {"server_side_encryption": "aws:kms", "sse_kms_key_id": bucket.kms_key}
         return {
             "type": "s3", "provider": "Other", "region": bucket.region, "no_check_bucket": True,
             "endpoint": f"https://{bucket.endpoint.removeprefix('https://')}",
             "force_path_style": bucket.uri_style == "path", "env_auth": not keys,
             "access_key_id": keys.get("key", ""), "secret_access_key": keys.get("key_secret", ""),
+            **(kms if bucket.kms_key else {}),
         }  # fmt: skip
     if isinstance(bucket, AzureStore):
         server, port, path = bucket_requests.address(bucket)

@@ -91,10 +91,11 @@ def check() -> tuple[Node, list[Secrets]]:
     company.refuse(node)
     repositories.require_keys(node.cluster, steps[0])
     clones.require_keys(node.cluster, steps[0])
+    announcement.prepare(node)
     if node.takes_backups and run.includes_phase("pgbackrest") and run.task() is not RENEWAL:
+        bucket.refuse_old_pgbackrest(node)
         known = applied if applied.settings else changes.record_of_another_host(node)
         bucket.refuse(node, steps[0], known)
-    announcement.prepare(node)
     announcement.announce(node)
     return node, steps
 

@@ -5,7 +5,7 @@ from datetime import timedelta
 from pydantic import TypeAdapter
 
 from facts.bucket import ConfiguredBuckets, HttpsResponse
-from operations import run
+from operations import packages, run
 from operations.pgbackrest import claim, move
 from operations.util.reading import read, read_if_up
 from operations.util.screen import say
@@ -16,6 +16,7 @@ from pgha.secrets import Secrets
 from pgha.settings import bucket_requests
 from pgha.settings.repositories import MAIN
 from pgha.settings.stores import AnyBucket, AzureStore, Bucket, GcsStore, S3Store
+from pgha.systems.versions import NEWER_HINT, Feature
 from pgha.tasks import option
 from pgha.tls import utc_now
 
@@ -52,6 +53,19 @@ def refuse(node: Node, secrets: Secrets, applied: Record) -> None:
             "Use cluster_name and pgbackrest_bucket of the lost cluster, or see"
             ' "The backups were deleted" in docs/bucket.md.',
         )
+
+
+def refuse_old_pgbackrest(node: Node) -> None:
+    """Raise ClusterError if the pgBackRest that this host has, or gets, cannot use a bucket."""
+    for store in node.cluster.pgbackrest.all_repositories:
+        needs = {
+            Feature.DOTTED_BUCKETS: isinstance(store, S3Store) and "." in store.bucket,
+            Feature.AZURE_IDENTITY: isinstance(store, AzureStore) and store.key_type == "auto",
+        }
+        for feature, is_needed in needs.items():
+            if is_needed and not packages.supports(node, feature):
+                problem = f"cannot use repository {store.name} on {node.name}: {feature.limit}"
+                raise ClusterError(problem, NEWER_HINT)
 
 
 def url_in(applied: Record) -> str:

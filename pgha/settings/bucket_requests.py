@@ -25,7 +25,10 @@ CAUSES = {
     "SignatureDoesNotMatch": ("key_secret is wrong", KEYS_HINT),
     "AuthenticationFailed": ("the key is wrong or has expired", KEYS_HINT),
     "AuthorizationFailure": ("the key is wrong, or this host has no access", KEYS_HINT),
-    "AccessDenied": ("the key may not list it", "Let the key list, read, write and delete there."),
+    "AccessDenied": (
+        "the key may not list it",
+        'Check the names of the bucket and the path, and see "Limit the keys" in docs/bucket.md.',
+    ),
     "NoSuchBucket": MISSING,
     "ContainerNotFound": MISSING,
 }

@@ -72,7 +72,10 @@ class SftpStore(Store):
 
 
 class S3Store(Store):
-    """A bucket of S3 or a compatible service. `key_type` auto uses the role of the instance."""
+    """A bucket of S3 or a compatible service. `key_type` auto uses the role of the instance.
+
+    `kms_key` is the ID of the key with which the service encrypts the files.
+    """
 
     type: Literal["s3"]
     bucket: Word
@@ -80,6 +83,8 @@ class S3Store(Store):
     region: Word
     uri_style: Literal["host", "path"] = "host"
     key_type: Literal["shared", "auto"] = "shared"
+    # Without a key, the record on the hosts stays as earlier versions have written it.
+    kms_key: Word | None = Field(default=None, exclude_if=lambda key: key is None)
     ca_file: AbsolutePath | None = None
     path: BucketPath
 
@@ -102,6 +107,7 @@ class S3Store(Store):
             "s3-region": self.region,
             "s3-uri-style": self.uri_style,
             "s3-key-type": self.key_type,
+            **({"s3-kms-key-id": self.kms_key} if self.kms_key else {}),
             **({"storage-ca-file": self.ca_file} if self.ca_file else {}),
         }
 

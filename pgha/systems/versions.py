@@ -45,6 +45,10 @@ class Program(Enum):
 # The newest release series that the tests have run with. pgha depends on details of both programs
 # that a new series may change. CONTRIBUTING.md lists them.
 TESTED = {Program.POSTGRESQL: "19", Program.PATRONI: "4.1"}
+NEWER_HINT = (
+    'Newer packages are in PGDG\'s repository (packages_source = "pgdg"), and in newer releases of'
+    " the operating system."
+)
 UNTESTED_HINT = "Update pgha, or run `pgha drill all` on a test cluster with the same versions."
 
 
@@ -82,6 +86,15 @@ class Feature(Enum):
         Program.PATRONI, ("4.2",),
         "with PostgreSQL 19, a former primary runs `pg_rewind` after some switchovers, although its"
         " data has not diverged",
+    )  # fmt: skip
+    RETRIED_REQUESTS = (
+        Program.PGBACKREST, ("2.57",), "a request fails if the bucket limits the rate (HTTP 429)",
+    )  # fmt: skip
+    DOTTED_BUCKETS = Program.PGBACKREST, ("2.58",), "the name of a bucket in S3 cannot have dots"
+    AZURE_IDENTITY = Program.PGBACKREST, ("2.58",), "Azure needs a key, not a managed identity"
+    MANY_VERSIONS = (
+        Program.PGBACKREST, ("2.59.2",),
+        "`--as-of` cannot read a bucket in S3 that has been in use for more than some hours",
     )  # fmt: skip
     ERROR_STATUS = (
         Program.HAPROXY, ("2.4",),
@@ -132,6 +145,10 @@ class Feature(Enum):
     def cves(self) -> list[str]:
         return re.findall(r"CVE-\d+-\d+", self.without)
 
+    @property
+    def limit(self) -> str:
+        return f"before {self.program.title} {self.since[-1]}, {self.without}"
+
     def is_in(self, version: str) -> bool:
         own = _release(version)
         *branches, newest = map(_release, self.since)
@@ -177,6 +194,5 @@ def refuse_old(host: str, platform: Platform, packages: Mapping[str, str]) -> No
             raise ClusterError(
                 f"{package} {version} on {host} is too old: a cluster with PostgreSQL"
                 f" {platform.postgresql_version} needs {program.title} {needed} or newer",
-                'Newer packages are in PGDG\'s repository (packages_source = "pgdg"), and in newer'
-                " releases of the operating system.",
+                NEWER_HINT,
             )

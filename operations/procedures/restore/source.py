@@ -24,9 +24,14 @@ from pgha.procedures.restore.targets import Target
 from pgha.settings.backups import DirectSource
 from pgha.settings.repositories import MAIN
 from pgha.settings.stores import Bucket, Store
+from pgha.systems.versions import Feature
 from pgha.tasks import option
 
 T = TypeVar("T")
+VERSIONS_HINT = (
+    f" In S3, reading old versions needs pgBackRest {Feature.MANY_VERSIONS.since[-1]} or newer, and"
+    " keys with the policy in docs/bucket.md."
+)
 ARCHIVE_SECONDS = 90.0  # PostgreSQL retries failed archiving after a minute
 
 
@@ -146,7 +151,7 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
     if backups is None or archive is None:
         raise ClusterError(
             f"pgBackRest on {source.host} could not read the repository",
-            f"Run `{source.command} info` there to see why.",
+            f"Run `{source.command} info` there to see why." + VERSIONS_HINT * bool(source.as_of),
         )
     if source.as_of and not backups["backups"]:
         raise ClusterError(

@@ -11,13 +11,13 @@ from pgha.settings.stores import AzureStore, S3Store
 from pgha.tls import utc_now
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.stores import ADDRESS, AZURITE, MINIO, SEAWEEDFS, Store
+from tests.e2e.support.stores import ADDRESS, AZURITE, MINIO, SEAWEEDFS, USER, Store
 
 pytestmark = pytest.mark.long
 OF_S3 = [
     ({"key": "unknown"}, "the key is unknown"),
     ({"key_secret": "wrong"}, "key_secret is wrong"),
-    ({"bucket": "missing"}, "the bucket does not exist"),
+    ({"bucket": "missing", "key": USER}, "the bucket does not exist"),
     ({"hours": "1"}, "the clocks of this host and the store differ by 60 min"),
 ]
 
@@ -33,6 +33,7 @@ def _servers() -> None:
     ("store", "wrong", "cause"),
     [
         *((store, *case) for store in (MINIO, SEAWEEDFS) for case in OF_S3),
+        (MINIO, {"path": "/other"}, "the key may not list it"),
         (MINIO, {"region": "us-west-2"}, "Use the region eu-test-1"),
         (MINIO, {"endpoint": f"{ADDRESS}:1"}, "Connection refused"),
         (MINIO, {"ca_file": None}, "could not verify its certificate: self-signed"),

@@ -11,7 +11,7 @@ import pytest
 from tests.e2e.support import deadlines, prometheus, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.buckets import SPARE, BucketCluster, backlog, replace_hosts
-from tests.e2e.support.stores import MINIO, SEAWEEDFS, Store
+from tests.e2e.support.stores import MINIO, SEAWEEDFS, USER, Store
 
 pytestmark = pytest.mark.long
 NODES = ["node1", "node2", "node3"]
@@ -32,7 +32,7 @@ def test_wrong_settings_are_named_before_any_change(store: Store) -> None:
     SHOP.begin(store)
     SHOP.add_keys("main", store.keys | {"key_secret": "not the right one"})
     assert "key_secret is wrong" in SHOP.refused("pgha deploy -y")
-    SHOP.add_keys("main", store.keys)
+    SHOP.add_keys("main", store.keys | {"key": USER})
     SHOP.set("pgbackrest_bucket['bucket'] = 'missing'")
     assert "the bucket does not exist" in SHOP.refused("pgha deploy -y")
     assert bed.on("node1", "ls -d /etc/pgha /usr/bin/pgbackrest", check=False) == ""

@@ -7,6 +7,7 @@ to its makers.
 import base64
 import hmac
 import json
+import re
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -20,6 +21,8 @@ from tests.testbed.hosts import STATE
 HOST, ADDRESS, CA = "outsider", bed.OUTSIDER.address, "/etc/store-ca.crt"
 USER, SECRET = "tester", base64.b64encode(b"only for these tests....").decode()
 REGION, BUCKET = "eu-test-1", "backups"
+LIMITED_USER, KMS_KEY = "cluster", "backups"
+CONDA = ("micromamba", "create", "-qyc", "conda-forge")
 CERTIFICATE, KEY = "/etc/store/public.crt", "/etc/store/private.key"
 IDENTITY = {
     "name": USER, "credentials": [{"accessKey": USER, "secretKey": SECRET}], "actions": ["Admin"],
@@ -67,13 +70,13 @@ class Store:
             bed.on(name, f"cat >{CA}; chmod 644 {CA}", False, bed.on(HOST, f"cat {CERTIFICATE}"))
 
     def _install(self) -> None:
-        self._copy("bin", "micromamba", "create", "-qyc", "conda-forge", self.package, "--prefix")
+        self._copy("bin", *CONDA, self.package, "--prefix")
 
     def _copy(self, part: str, *install: str) -> None:
         folder = STATE / "stores" / self.package
         if not (folder / part).exists():
             subprocess.run([*install, str(folder)], check=True, timeout=deadlines.INSTALL)
-        bed.docker("cp", str(folder / part), f"{bed.container(HOST)}:/opt/")
+        bed.docker("cp", str(folder / part.partition("/")[0]), f"{bed.container(HOST)}:/opt/")
 
     def _create_bucket(self) -> bool:
         if not self.has_versions:
@@ -82,8 +85,8 @@ class Store:
         self.request("", "-X PUT -H 'x-amz-bucket-object-lock-enabled: true'")
         return "Enabled" in self.request("?versioning=")
 
-    def request(self, path: str, options: str = "") -> str:
-        login = f"--aws-sigv4 aws:amz:{REGION}:s3 --user {USER}:{SECRET}"
+    def request(self, path: str, options: str = "", user: str = USER) -> str:
+        login = f"--aws-sigv4 aws:amz:{REGION}:s3 --user {user}:{SECRET}"
         url = f"https://{ADDRESS}:{self.port}/{BUCKET}{path}"
         return bed.on(HOST, f"{CURL} {login} {options} '{url}'", check=False)
 
@@ -96,6 +99,29 @@ class Store:
             yield
         finally:
             bed.on(HOST, "nft delete table ip away")
+
+
+class Minio(Store):
+    """Clusters get keys with the policy of the manual. The key KMS_KEY can encrypt files."""
+
+    @property
+    def keys(self) -> dict[str, str]:
+        return {"key": LIMITED_USER, "key_secret": SECRET}
+
+    def start(self) -> None:
+        super().start()
+        (policy,) = re.findall(r"(?s)```json(.*?)```", (bed.ROOT / "docs/bucket.md").read_text())
+        bed.on(HOST, "cat >/etc/store/policy", stdin=policy.replace("acme-backups", BUCKET))
+        self.client("admin policy create store manual /etc/store/policy")
+        self.client(f"admin user add store {LIMITED_USER} {SECRET}")
+        self.client(f"admin policy attach store manual --user {LIMITED_USER}")
+
+    def client(self, arguments: str) -> str:
+        alias = f"MC_HOST_store=https://{USER}:{SECRET}@{ADDRESS}:{self.port}"
+        return bed.on(HOST, f"NO_PROXY='*' {alias} /opt/bin/mc --insecure {arguments}")
+
+    def _install(self) -> None:
+        self._copy("bin/mc", *CONDA, self.package, "minio-client", "--prefix")
 
 
 class Azurite(Store):
@@ -124,10 +150,10 @@ class Azurite(Store):
         return "201 Created" in bed.on(HOST, f"{CURL} -i -X PUT {options} '{url}'", check=False)
 
 
-MINIO = Store(
+MINIO = Minio(
     "minio-server", 9000,
     f"HOME=/root MINIO_ROOT_USER={USER} MINIO_ROOT_PASSWORD={SECRET} MINIO_SITE_REGION={REGION}"
-    " MINIO_UPDATE=off MINIO_BROWSER=off"
+    f" MINIO_UPDATE=off MINIO_BROWSER=off MINIO_KMS_SECRET_KEY={KMS_KEY}:{'A' * 43}="
     " /opt/bin/minio server --quiet --certs-dir /etc/store /var/lib/minio-server",
     has_versions=True,
 )  # fmt: skip
