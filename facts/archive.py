@@ -2,13 +2,14 @@
 
 import json
 import shlex
-from typing import Any, TypedDict
+from typing import Any, NamedTuple, TypedDict
 
 from pyinfra.api import StringCommand
 from typing_extensions import override
 
 from facts import Fact
 from pgha.postgres import session
+from pgha.wal import SEGMENT_BYTES
 
 # Two statements, because only before the switch is the name of the ending segment known.
 WRITE = "select pg_walfile_name(pg_logical_emit_message(true, 'pgha', 'check'))"
@@ -141,3 +142,35 @@ class WalQueue(Fact[ArchiveBacklog | None]):
             error=errors[0] if errors else "",
             limits=limits,
         )
+
+
+WAL_METRICS = r"""runuser -u postgres -- sh -c 'cd "$0" && df -Pk . | tail -n 1 &&
+    find archive_status -name "????????????????????????.ready" -printf "%T@\n"' {} 2>/dev/null |
+    awk -v now="$(date +%s)" 'NR == 1 {{ free = $4 * 1024; next }}
+        now - $1 > age {{ age = now - $1 }}
+        END {{ if (NR) printf "pgha_wal_free_bytes %.0f\npgha_archive_backlog_bytes %.0f\n" \
+            "pgha_archive_backlog_seconds %.0f\n", free, (NR - 1) * {}, age }}'"""
+
+
+class WalRoom(NamedTuple):
+    """The bytes that are free for WAL, those that wait to be archived, and how long they have."""
+
+    free: int
+    waiting: int
+    seconds: int
+
+    @property
+    def hours_left(self) -> float:
+        return self.free / self.waiting * self.seconds / 3600
+
+
+class WalDisk(Fact[WalRoom | None]):
+    """Return the backlog without a session, so also on a full disk. The command prints metrics."""
+
+    @override
+    def command(self, data_dir: str) -> str:
+        return WAL_METRICS.format(shlex.quote(f"{data_dir}/pg_wal"), SEGMENT_BYTES)
+
+    @override
+    def process(self, output: list[str]) -> WalRoom:
+        return WalRoom(*(int(line.split()[1]) for line in output))

@@ -192,12 +192,17 @@ SELECT json_build_object(
 """
 
 
+# With this value, pgha-archive-outage suspends archive_timeout.
+SUSPENDED_TIMEOUT = "999d"
+
+
 class AlteredParameters(Query[list[str] | None]):
     """Return the parameters that ALTER SYSTEM has set."""
 
     query = (
         "SELECT coalesce(json_agg(DISTINCT name), '[]') FROM pg_file_settings"
         " WHERE sourcefile LIKE '%/postgresql.auto.conf'"
+        f" AND (name, setting) <> ('archive_timeout', '{SUSPENDED_TIMEOUT}')"
     )
 
 

@@ -7,6 +7,7 @@ from urllib.parse import quote
 from pyinfra import host, inventory, state
 
 from agents.findings.model import Report
+from facts.archive import WalDisk, WalRoom
 from facts.gate import GateState
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
@@ -31,13 +32,15 @@ from pgha.settings.databases import READS
 from pgha.sites import site_report
 from pgha.tasks import State
 from pgha.text import count, listed, table, wrapped
-from pgha.wal import format_size
+from pgha.wal import SEGMENT_BYTES, format_size
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10
 WIDTH = 96
+BACKLOG_SECONDS = 120  # PostgreSQL retries failed archiving after a minute
 
 _reports, _gate_problems = per_run(dict[str, Report]), per_run(dict[str, str])
+_backlogs = per_run(dict[str, WalRoom])
 
 
 def deploy(node: Node, after_deploy: bool = False) -> None:
@@ -52,6 +55,10 @@ def check_applications(node: Node) -> None:
     has_gate = state.is_executing and node.is_postgres and node.cluster.has_gate
     if has_gate and (gate := read(GateState, **node.server)) and gate.problem:
         _gate_problems()[node.name] = gate.problem
+    if state.is_executing and node.is_postgres:
+        room = read(WalDisk, data_dir=node.cluster.postgresql.data_dir)
+        if room and room.seconds > BACKLOG_SECONDS:
+            _backlogs()[node.name] = room
     host.noop("this changes nothing")
 
 
@@ -128,6 +135,24 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
     return lines
 
 
+def _backlog(cluster: Cluster, reported: Sequence[PatroniMember]) -> list[str]:
+    """Return when unarchived WAL fills the first disk, if it keeps growing as it has."""
+    # Unless replicas archive, theirs is left over from their time as the primary.
+    replicas = {each.name for each in reported if each.is_healthy and not each.is_leader}
+    names = [name for name in _backlogs() if cluster.archives_on_replicas or name not in replicas]
+    if not names:
+        return []
+    name = min(names, key=lambda name: _backlogs()[name].hours_left)
+    room = _backlogs()[name]
+    when = f" in about {room.hours_left:,.1f} hours" if room.free > SEGMENT_BYTES else ""
+    return [
+        "",
+        f"Warning: WAL has not been archived for {room.seconds // 60} min, and the disk of {name}"
+        f" is full{when}",
+        '    HINT: See "WAL is not archived" in docs/backups.md.',
+    ]
+
+
 def _lines(node: Node, reported: Sequence[PatroniMember], findings: Sequence[Finding]) -> list[str]:
     cluster = node.cluster
     return [
@@ -136,6 +161,7 @@ def _lines(node: Node, reported: Sequence[PatroniMember], findings: Sequence[Fin
         "",
         *_members(cluster, reported, findings),
         *_unusual(node, findings),
+        *_backlog(cluster, reported),
         *_sites(cluster),
         "",
         "Connect to",

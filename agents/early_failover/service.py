@@ -20,10 +20,10 @@ from . import cancels, candidate, gate, nftables, pre_promote, probes, selftest,
 from .dcs import Dcs
 from .fence import Fence
 from .postgres import SENDER
-from .settings import PRE_PROMOTE
+from .settings import ARCHIVE_OUTAGE, PRE_PROMOTE
 from .voting import Voting
 
-POLL_SECONDS, LISTEN_SECONDS, TEST_SECONDS = 0.5, 3, 30
+POLL_SECONDS, LISTEN_SECONDS, TEST_SECONDS, BACKLOG_SECONDS = 0.5, 3, 30, 10
 
 
 class Service:
@@ -52,6 +52,7 @@ class Service:
         repeat("the socket", self.listen)
         repeat("the test of pre_promote", self.test_pre_promote, TEST_SECONDS)
         repeat("the guard against cancel requests", guard.step, cancels.POLL_SECONDS)
+        repeat("the reserve for WAL", lambda: subprocess.call([ARCHIVE_OUTAGE]), BACKLOG_SECONDS)
         self.voting.start()
         status.notify("READY=1")
         while True:

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple, get_origin
 from .postgres import Postgres
 
 FILE, PRE_PROMOTE = "/etc/pgha/early-failover.json", "/usr/local/bin/pgha-pre-promote"
+ARCHIVE_OUTAGE = "/usr/local/bin/pgha-archive-outage"
 
 
 class Settings(NamedTuple):

@@ -4,6 +4,7 @@ from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
 from agents.findings import model
+from facts.archive import WalDisk
 from facts.as_owner import AS_OWNER
 from facts.host import FreeSpace
 from operations import Commands, findings, operation
@@ -12,7 +13,6 @@ from operations.pgbackrest.repositories import UNITS, local_directories
 from operations.util import files, services, textfiles
 from operations.util.files import File
 from pgha.cluster import Node
-from pgha.wal import SEGMENT_BYTES
 
 DISKS, DISK_METRICS = "/usr/local/sbin/pgha-disks", "/run/pgha-disks/metrics"
 
@@ -51,8 +51,7 @@ def export_disks(node: Node) -> Commands:
             "monitoring/pgha-disks.j2",
             command=command,
             metrics=DISK_METRICS,
-            data_dir=node.is_postgres and node.cluster.postgresql.data_dir,
-            segment_bytes=SEGMENT_BYTES,
+            backlog=node.is_postgres and WalDisk().command(node.cluster.postgresql.data_dir),
         )
         yield from _run(node, "disks", [File(DISKS, script, mode="755")], DISKS, DISK_METRICS)
     else:

@@ -9,14 +9,15 @@ from typing import Any
 
 from agents import early_failover
 from agents.early_failover import fence, settings, status
-from agents.early_failover.settings import PRE_PROMOTE, Settings
+from agents.early_failover.settings import ARCHIVE_OUTAGE, PRE_PROMOTE, Settings
 from facts import sites
 from facts.gate import GateState
+from facts.postgresql import SUSPENDED_TIMEOUT
 from operations import Commands, operation, run
 from operations.util import files, programs, services, textfiles
 from operations.util.files import File
 from operations.util.reading import read_if_up
-from pgha.cluster import SOCKET_DIR, Node
+from pgha.cluster import ARCHIVE_PUSH, SOCKET_DIR, Node
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, ServiceIdentity
 
@@ -106,7 +107,12 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
     )
     site_guard = sites.PROGRAM if node.cluster.other else ""
     script = files.render("patroni/pgha-pre-promote.j2", program=PROGRAM, site_guard=site_guard)
+    outage = files.render(
+        "pgbackrest/pgha-archive-outage.j2", data_dir=node.cluster.postgresql.data_dir,
+        push=ARCHIVE_PUSH, socket_dir=SOCKET_DIR, suspended=SUSPENDED_TIMEOUT, **node.server,
+    )  # fmt: skip
     return [
+        File(ARCHIVE_OUTAGE, outage, mode="755"),
         File(settings.FILE, f"{content}\n", "root", "postgres", "640"),
         *programs.of(early_failover, PROGRAM),
         File(PRE_PROMOTE, script, mode="755"),

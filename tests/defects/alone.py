@@ -33,6 +33,7 @@ from tests.defects.inputs import (
     LIBRARY,
     MALFORMED,
     MISSING,
+    OUTAGE,
     SLOW,
     UNWRITABLE,
     Defect,
@@ -46,6 +47,7 @@ PROGRAMS = {
     "pg_waldump": "echo 'WAL statistics between 0/0 and 0/96:'",
     "pg_controldata": "echo 'Database cluster state:  in production'",
     "ss": "",
+    OUTAGE: "",
     "psql": """case $* in
         *connected*) echo connected; echo 0/$$ ;; *greatest*) echo 150 ;; *' -c '*) ;;
         *) while read -r line; do case $line in EXECUTE*) echo -1; esac; done ;;
@@ -53,12 +55,13 @@ PROGRAMS = {
 }
 PATHS = (
     "settings.FILE", "service.PRE_PROMOTE", "fence.FILE", "status.METRICS", "status.VOTED",
-    "pre_promote.SOCKET", "pre_promote.ACCEPTED",
+    "pre_promote.SOCKET", "pre_promote.ACCEPTED", "service.ARCHIVE_OUTAGE",
 )  # fmt: skip
 QUICK = {
     "service.POLL_SECONDS": 0.2, "service.TEST_SECONDS": 0.5, "status.RETRY_SECONDS": 0.2,
     "pulse.SECONDS": 0.1, "selftest.REST_SECONDS": 0.25, "selftest.SLOW_SECONDS": 0.2,
     "selftest.QUERY_SECONDS": 0.4, "pre_promote.SERVICE_SECONDS": 0.5, "cancels.POLL_SECONDS": 0.3,
+    "service.BACKLOG_SECONDS": 0.5,
 }  # fmt: skip
 
 

@@ -10,7 +10,7 @@ MISSING, EMPTY, MALFORMED, UNWRITABLE, SLOW = MANNERS = (
 )  # fmt: skip
 STATE, RUNTIME = "/var/lib/pgha-early-failover", "/run/pgha-early-failover"
 HOOK, LAUNCHER = "/usr/local/bin/pgha-pre-promote", "/usr/local/bin/pgha-early-failover"
-LIBRARY = "/usr/local/lib/pgha"
+LIBRARY, OUTAGE = "/usr/local/lib/pgha", "/usr/local/bin/pgha-archive-outage"
 
 # Of the service pgha-early-failover.
 INPUTS = {
@@ -37,7 +37,9 @@ INPUTS = {
         "restapi.allowlist", "restapi.connect_address", "etcd3.hosts", "postgresql.bin_dir",
         "postgresql.connect_address", "postgresql.pre_promote",
     ],
-    "program": [HOOK, LAUNCHER, "psql", "pg_waldump", "pg_controldata", "ss", "libnftables.so.1"],
+    "program": [
+        HOOK, LAUNCHER, "psql", "pg_waldump", "pg_controldata", "ss", "libnftables.so.1", OUTAGE,
+    ],
     "socket": [f"{RUNTIME}/gate", "systemd", "PostgreSQL", "Patroni", "etcd", "replicas"],
     "disk": ["of the self-test", "of the WAL receiver"],
     "service": ["pgha-early-failover", "pgha-unfreeze"],

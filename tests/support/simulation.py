@@ -134,6 +134,9 @@ class Simulation:
     def MemberFindings(self, _: str, **__: Any) -> None:
         return None
 
+    def WalDisk(self, _: str, **__: Any) -> None:
+        return None
+
     def OpenImports(self, _: str, **__: Any) -> dict[str, bool]:
         return dict.fromkeys(self.imports, False)
 

@@ -4,7 +4,6 @@ import os
 import re
 import shutil
 import time
-from datetime import UTC, datetime
 
 import pytest
 
@@ -160,22 +159,11 @@ def test_an_outage_with_the_loss_of_the_primary_leaves_no_gap(store: Store) -> N
     SHOP.wait_archived()
 
 
-def intrude(store: Store, cluster: BucketCluster, *kinds: str) -> str:
-    """Delete backups with a member's keys, and return a time before that."""
-    cluster.wait_archived()
-    second = int(time.time()) + 1
-    bed.wait_until("the next second", lambda: time.time() > second + 1, deadlines.COMMAND)
-    for kind in kinds:
-        cluster.pgbackrest(f"--recurse repo-rm {kind}/shop")
-    assert "<Key>" not in store.request("?list-type=2&prefix=pgha%2Fbackup%2Fshop%2F")
-    return datetime.fromtimestamp(second, UTC).isoformat()
-
-
 def test_deleted_backups_are_restored_from_their_versions(store: Store) -> None:
     if not store.has_versions:
         pytest.skip("this bucket has no versions")
     SHOP.note("before the intruder")
-    moment = intrude(store, SHOP, "backup")
+    moment = SHOP.intrude(store, "backup")
     store.request("/pgha/archive/shop/archive.info", "-X PUT -d ransom")
     SHOP.query("DROP TABLE notes")
     SHOP.refused("pgha restore latest --confirm shop")
@@ -224,7 +212,7 @@ def test_new_hosts_need_only_the_bucket_and_the_secrets(store: Store) -> None:
     twin = BucketCluster("twin/shop", [SPARE])
     twin.note("all is lost")
     twin.wait_archived()
-    as_of = f"--as-of {intrude(store, twin, 'backup', 'archive')}" if store.has_versions else ""
+    as_of = f"--as-of {twin.intrude(store, 'backup', 'archive')}" if store.has_versions else ""
     replace_hosts(store, *NODES, SPARE)
     SHOP.begin(store)
     shutil.copy(twin.path / "secrets.yml", SHOP.path)

@@ -2,7 +2,9 @@
 
 import json
 import shutil
+import time
 from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
 from typing import Any
 
 import yaml
@@ -70,6 +72,16 @@ class BucketCluster(Site):
         """Wait until no WAL waits on these members; by default, on all."""
         names = nodes or self.nodes
         bed.wait_until("all WAL archived", lambda: not any(map(backlog, names)), deadlines.REJOIN)
+
+    def intrude(self, store: Store, *kinds: str) -> str:
+        """Delete backups with a member's keys, and return a time before that."""
+        self.wait_archived()
+        second = int(time.time()) + 1
+        bed.wait_until("the next second", lambda: time.time() > second + 1, deadlines.COMMAND)
+        for kind in kinds:
+            self.pgbackrest(f"--recurse repo-rm {kind}/{self.name}")
+        assert "<Key>" not in store.request(f"?list-type=2&prefix=pgha%2Fbackup%2F{self.name}%2F")
+        return datetime.fromtimestamp(second, UTC).isoformat()
 
     def restore(self, target: str, options: str = "") -> str:
         return self.run(f"pgha restore '{target}' --confirm {self.name} {options}")
