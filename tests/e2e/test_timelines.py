@@ -1,0 +1,64 @@
+"""A replica that was promoted by hand misleads neither restores nor other replicas."""
+
+import re
+
+import pytest
+
+from tests.e2e.support import deadlines
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import pgha
+
+pytestmark = pytest.mark.long
+SWITCH = "SELECT pg_logical_emit_message(false, '', ''); SELECT pg_switch_wal();"
+
+
+def sql(script):
+    return bed.sql(bed.primary(), f"\\c app\n{script}")
+
+
+def leave_a_stray_timeline():
+    """Promote a replica, and put it back as the manual says. Return the other replica."""
+    promoted, other = (name for name in bed.NODES if name != bed.primary())
+    pgha("patronictl", "pause", "--wait")
+    bed.sql(promoted, f"SELECT pg_promote(); {SWITCH}")
+    bed.on(promoted, "systemctl stop patroni")
+    stop = f"{bed.platform().postgresql_bin}/pg_ctl stop -D /data/pgdata"
+    bed.on(promoted, stop, user="postgres")
+    bed.on(other, "patronictl resume")
+    sql(SWITCH * 4)
+    bed.on(promoted, "systemctl start patroni")
+    bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
+    return other
+
+
+def test_a_replica_from_an_older_backup_follows_the_primary(cluster):
+    other = leave_a_stray_timeline()
+    pgha("reinit", other, "-y")
+    bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
+    log = bed.on(other, "journalctl -u patroni").rpartition("created using pgbackrest")
+    assert (bool(log[1]), "pg_rewind" in log[2]) == (True, False)
+
+
+def test_a_later_table_returns_from_a_later_backup():
+    pgha("backup", "incr")
+    sql("CREATE TABLE later AS SELECT 7 AS n; DROP TABLE later")
+    listing = pgha("accidents")
+    assert "is ignored, since the cluster has continued" in " ".join(listing.split())
+    pgha(*re.findall(r"restore-table .*", listing)[0].split())
+    assert sql("TABLE later") == "7"
+    assert "restored in" in pgha("test-backup")
+
+
+def test_the_commands_of_the_check_remove_it():
+    commands = re.findall(r"pgha (pgbackrest .* repo-rm .*)", pgha("check", status=1))
+    assert len(commands) == 2
+    for command in commands:
+        pgha(*command.split())
+    assert "timelines" not in pgha("check")
+
+
+def test_a_restore_of_the_cluster_has_the_last_commit():
+    leave_a_stray_timeline()
+    sql("UPDATE later SET n = 8")
+    pgha("restore", "latest", "--confirm", "pgha")
+    assert sql("TABLE later") == "8"
