@@ -50,3 +50,23 @@ class WalMounts(Fact[Mounts | None]):
     def process(self, output: list[str]) -> Mounts:
         data, pg_wal, wal_dir = (line.removeprefix("on=") for line in output)
         return Mounts(data=data, pg_wal=pg_wal, wal_dir=wal_dir)
+
+
+# Before the first deploy, neither the directory nor the script exists.
+ROOM = """[ ! -e "$1/data" ] || exit 0; "$0" "$1" 2>/dev/null | grep . && exit; path=$1
+until [ -e "$path" ]; do path=$(dirname "$path"); done; df -m --output=avail "$path" | tail -n 1"""
+
+
+class RoomForCopy(Fact[int | None]):
+    """Return the MiB that a restored copy may use; None while there is such a copy.
+
+    + script: pgha-keep-reserve
+    """
+
+    @override
+    def command(self, path: str, script: str) -> StringCommand:
+        return StringCommand(AS_OWNER + shlex.join(["as_owner", "sh", "-c", ROOM, script, path]))
+
+    @override
+    def process(self, output: list[str]) -> int:
+        return int(output[-1])

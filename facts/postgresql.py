@@ -200,10 +200,16 @@ class AlteredParameters(Query[list[str] | None]):
     """Return the parameters that ALTER SYSTEM has set."""
 
     query = (
-        "SELECT coalesce(json_agg(DISTINCT name), '[]') FROM pg_file_settings"
+        "SELECT coalesce(json_agg(DISTINCT name), '[]') FROM pg_file_settings"  # noqa: S608
         " WHERE sourcefile LIKE '%/postgresql.auto.conf'"
         f" AND (name, setting) <> ('archive_timeout', '{SUSPENDED_TIMEOUT}')"
     )
+
+
+class DatabaseMebibytes(Query[int | None]):
+    """Return the size of all databases."""
+
+    query = "SELECT div(sum(pg_database_size(oid)), 1048576) FROM pg_database"
 
 
 class Values(TypedDict):

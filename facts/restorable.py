@@ -16,7 +16,7 @@ from pgha.wal import parse_lsn
 HISTORY = re.compile(r"history ([0-9A-F]{8})\.history")
 FILE_MISSING, NOT_DECRYPTED = "55", "95"  # exit statuses of pgBackRest
 SEGMENT = re.compile(r"[0-9A-F]{24}")
-# Reads the names of the segments in the directory $1, and prints their timeline in use unless that is
+# Reads the names of the segments in the directory $1, and prints the timeline in use unless it is
 # the newest one. The cluster has continued on an older one if its WAL both reaches further and was
 # archived later. After a restore, only the first is true; after a failover, only the second.
 OLDER_TIMELINE = r"""older_timeline() (

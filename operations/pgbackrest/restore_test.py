@@ -5,12 +5,16 @@ import shlex
 from pyinfra import host
 
 from facts.as_owner import AS_OWNER
+from facts.disks import RoomForCopy
+from facts.postgresql import DatabaseMebibytes
 from facts.restorable import OLDER_TIMELINE
+from facts.together import Request
 from operations import Commands, operation, run
 from operations.pgbackrest import repositories, site, turns
 from operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
 from operations.util import files
 from operations.util.files import Directory, File
+from operations.util.reading import read_if_up
 from pgha.cluster import SOCKET_DIR, Cluster, Node
 from pgha.postgres import patroni_config
 from pgha.secrets import Secrets
@@ -45,6 +49,33 @@ def restore_job(name: str) -> str:
 
 def timers(cluster: Cluster) -> list[str]:
     return [_timer_name(job) for job, schedule in schedules(cluster).items() if schedule]
+
+
+def room_request(node: Node) -> Request:
+    path = f"{node.cluster.pgbackrest.restore_test_path}/"
+    return RoomForCopy, {"path": path, "script": repositories.KEEP_RESERVE}
+
+
+def warnings(node: Node) -> list[str]:
+    """Return a warning if pgha-restore-test would refuse to restore a copy on a host."""
+    cluster, active, (fact, arguments) = node.cluster, run.active_hosts(), room_request(node)
+    members = (member.name for member in cluster.postgres_members if member.name in active)
+    sizes = (read_if_up(DatabaseMebibytes, name, **node.server) for name in members)
+    needed = next(filter(None, sizes), 0) * 11 // 10 + _wal_mib(cluster)
+    for name in (each.name for each in cluster.backup_hosts if each.name in active):
+        room = read_if_up(fact, name, **arguments)
+        if room is not None and room < needed:
+            return [
+                f"the disk of {name} is too small for a restore test and for `pgha restore-table`:"
+                f" they need {needed:,} MiB in {cluster.pgbackrest.restore_test_path}, and can use"
+                f" {max(room, 0):,}. Enlarge it, or change pgbackrest_restore_test_path."
+            ]
+    return []
+
+
+def _wal_mib(cluster: Cluster) -> int:
+    """Return the WAL of two checkpoints, which a recovery may keep."""
+    return kilobytes(patroni_config.parameters(cluster).get("max_wal_size", "1GB"), 1024) // 512
 
 
 @operation("Schedule backup checks")
@@ -93,7 +124,6 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
     cluster = node.cluster
     settings = cluster.pgbackrest
     parameters = patroni_config.parameters(cluster)
-    wal_mib = kilobytes(parameters.get("max_wal_size", "1GB"), 1024) // 1024
     restore_test = files.render(
         "restore/pgha-restore-test.j2",
         cluster=cluster,
@@ -101,7 +131,7 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
         config=RESTORE_TEST_CONFIG,
         keep_reserve=repositories.KEEP_RESERVE,
         older_timeline=OLDER_TIMELINE,
-        wal_mib=2 * wal_mib,
+        wal_mib=_wal_mib(cluster),
         libraries=shlex.quote(parameters.get(PRELOAD, "")),
         query=shlex.quote(settings.restore_test_query),
         expected=shlex.quote(settings.restore_test_expected),

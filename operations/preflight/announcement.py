@@ -13,6 +13,7 @@ from operations import packages, run
 from operations.etcd import peers
 from operations.packages import side_effects
 from operations.patroni.dynamic_config import due_restarts
+from operations.pgbackrest import restore_test
 from operations.postgresql import unlogged
 from operations.preflight.releases import platform_of
 from operations.record import applied
@@ -78,7 +79,7 @@ def announce(node: Node) -> None:
     if any(cost.endswith(SWITCHOVER) for cost in groups):
         lines += unlogged.warnings(node, running.primary)
     risks = (*zones.risks(node.cluster), *logins.warnings(node.cluster), *_untested(node))
-    lines += [f"Warning: {risk}" for risk in risks]
+    lines += [f"Warning: {risk}" for risk in (*risks, *restore_test.warnings(node))]
     system = node.platform.system
     systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
     which = "Some" if len(systems) > 1 else "The"

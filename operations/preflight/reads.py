@@ -9,12 +9,19 @@ from facts.network import InterfaceOf
 from facts.packages import DivertedFiles
 from facts.patroni import PatroniCluster, PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
-from facts.postgresql import MonitoringRole, PoolerAccess, RestartParameters, StoredVerifiers
+from facts.postgresql import (
+    DatabaseMebibytes,
+    MonitoringRole,
+    PoolerAccess,
+    RestartParameters,
+    StoredVerifiers,
+)
 from facts.ssh import SshKeys
 from facts.tls import Handshakes, ServiceCertificates, TrustedServers
 from facts.together import Request
 from operations import packages, run
 from operations.patroni import dynamic_config, limits
+from operations.pgbackrest import restore_test
 from operations.postgresql import SYSTEM_ROLES
 from operations.preflight import data, environment, other_software
 from pgha.cluster import Node
@@ -42,6 +49,8 @@ def of_a_deploy(node: Node) -> list[Request]:
         requests.append((DivertedFiles, {}))
     if node.uses_pgbackrest:
         requests.append((SshKeys, {"home": node.platform.postgres_home}))
+    if node.takes_backups:
+        requests.append(restore_test.room_request(node))
     if node.is_etcd:
         requests += _of_etcd(node)
     if node.is_postgres:
@@ -85,6 +94,7 @@ def _of_postgresql(node: Node) -> list[Request]:
             (PatroniConfig, rest_api),
             (PatroniStatus, {"urls": cluster.rest_urls}),
             (RestartParameters, server),
+            (DatabaseMebibytes, server),
             (ConfiguredHosts, {}),
         ]
     return requests

@@ -27,9 +27,11 @@ def cluster():
         bed.on(node, script, timeout=deadlines.INSTALL)
     SHOP.begin(MINIO)
     SHOP.set("postgresql_min_free_mib = 100")
-    assert "too small for a restore test" in SHOP.run("pgha deploy --preview 2>&1")
+    SHOP.set("postgresql_parameters |= {'archive_timeout': '60s', 'max_wal_size': '512MB'}")
+    assert "too small for a restore test" in SHOP.run("pgha deploy --preview")
     SHOP.set("pgbackrest_restore_test_path = '/srv/restore-test'")
-    assert "too small" not in SHOP.run("pgha deploy -y 2>&1")
+    SHOP.set("postgresql_parameters['max_wal_size'] = '256MB'")
+    assert "too small" not in SHOP.run("pgha deploy -y")
 
 
 def write(node, text):
