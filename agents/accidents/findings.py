@@ -47,18 +47,26 @@ class Transaction:
 
     + rows: by action, database and file
     + locked: the OIDs of the tables on which it has an exclusive lock
+    + emptied: TRUNCATE keeps a file that the same transaction has created
     + is_incomplete: it has changed a row of a catalog that the WAL did not show
     """
 
     rows: Counter[tuple[int, int, int]] = field(default_factory=Counter)
     changes: list[Change] = field(default_factory=list)
     locked: set[int] = field(default_factory=set)
+    emptied: set[File] = field(default_factory=set)
     is_incomplete: bool = False
+
+    def empty(self, file: File) -> None:
+        self.emptied.add(file)
+        for action in GROWTH:
+            del self.rows[(action, *file)]
 
     def include(self, child: "Transaction") -> None:
         self.rows.update(child.rows)
         self.changes += child.changes
         self.locked |= child.locked
+        self.emptied |= child.emptied
         self.is_incomplete |= child.is_incomplete
 
 
@@ -140,13 +148,16 @@ class Findings:
             size.is_exact = False
 
     def commit(self, transaction: Transaction, end: End, lsn: int, stop: int) -> None:
-        losses = []
+        losses, changes = [], sorted(transaction.changes)
+        truncated = _truncated(changes, transaction.emptied)
+        originals = _originals(changes, truncated)
         for (action, database, file), rows in transaction.rows.items():
             if action != INSERT and file >= FIRST_USER_OID:
-                size, name = self._sizes[database, file], "DELETE" if action == DELETE else "UPDATE"
+                size = self._sizes[database, originals.get(file, file)]
+                name = "DELETE" if action == DELETE else "UPDATE"
                 losses.append(Loss(name, (database, file), rows, size, size.growth))
         self.count(transaction.rows)
-        drops = [*self._change_catalog(sorted(transaction.changes), lsn)]
+        drops = [*self._change_catalog(changes, truncated, lsn)]
         for removed in end.removed:
             self._sizes.pop(removed, None)
         if not self._since <= end.time <= self._until:
@@ -173,10 +184,11 @@ class Findings:
             push = heapq.heappush if len(kept) < KEPT_PER_TABLE else heapq.heappushpop
             push(kept, commit._replace(rows=number))
 
-    def _change_catalog(self, changes: Sequence[Change], lsn: int) -> Iterator[Loss]:
+    def _change_catalog(
+        self, changes: Sequence[Change], truncated: set[Key], lsn: int
+    ) -> Iterator[Loss]:
         """Record the changes of a transaction, and yield what it has dropped or truncated."""
         before = {change.key: change.old for change in reversed(changes)}
-        truncated = _truncated(changes)
         # CLUSTER logs pages instead of rows, so the rows in its new file were not counted.
         moved = {key for _, key, old, new in changes if old and new and old.file != new.file}
         for key, new in {change.key: change.new for change in changes}.items():
@@ -264,7 +276,17 @@ class Findings:
         return [*schema, row.name]
 
 
-def _truncated(changes: Sequence[Change]) -> set[Key]:
+def _originals(changes: Sequence[Change], truncated: set[Key]) -> dict[int, int]:
+    """Return the file that each rewritten table had before a transaction, by its new files."""
+    first = {change.key: change.old for change in reversed(changes)}
+    return {
+        new.file: old.file
+        for _, key, _, new in changes
+        if new and (old := first[key]) and key not in truncated
+    }
+
+
+def _truncated(changes: Sequence[Change], emptied: set[File]) -> set[Key]:
     """Return the tables that got a new, empty file.
 
     VACUUM FULL, CLUSTER, ALTER TABLE and pg_repack swap the file with that of another table
@@ -277,8 +299,9 @@ def _truncated(changes: Sequence[Change]) -> set[Key]:
     return {
         key
         for _, key, old, new in changes
-        if old and new and old.file != new.file and old.tablespace == new.tablespace
-        if users[new.file] <= {key}
+        if old and new and old.file != new.file
+        if (key.database, new.file) in emptied
+        or (old.tablespace == new.tablespace and users[new.file] <= {key})
     }
 
 

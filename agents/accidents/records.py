@@ -17,7 +17,7 @@ EPOCH = 946_684_800  # PostgreSQL counts from the year 2000
 
 # The kind of a record is its resource manager, followed by the upper bits of its info byte.
 COMMIT, ABORT, COMMIT_PREPARED, ABORT_PREPARED = 0x100, 0x120, 0x130, 0x140
-EXCLUSIVE_LOCK, MULTI_INSERT = 0x800, 0x950
+SHORTEN_FILE, EXCLUSIVE_LOCK, MULTI_INSERT = 0x220, 0x800, 0x950
 INSERT, DELETE, UPDATE, HOT_UPDATE, INPLACE = 0xA00, 0xA10, 0xA20, 0xA40, 0xA70
 KIND, FLAG = 0xFF70, 0x80  # the flag marks a new page, or a commit with details
 

@@ -22,6 +22,7 @@ from .records import (
     MOVES_ROW,
     MULTI_INSERT,
     SHORT_DATA,
+    SHORTEN_FILE,
     UNDOES_INSERT,
     UPDATE,
     Chunk,
@@ -133,6 +134,11 @@ class Search:
             for xid, _, table in iter_unpack("=III", record.data[4:]):
                 if xid == record.xid:  # each checkpoint repeats the locks of all transactions
                     self._open[xid].locked.add(table)
+        elif kind == SHORTEN_FILE and record.xid:
+            pages, _, database, number = unpack_from("=IIII", record.data)
+            if not pages:
+                self._open[record.xid].rows.update(self._recent.pop(record.xid, ()))
+                self._open[record.xid].empty((database, number))
         elif kind in (COMMIT, COMMIT_PREPARED, ABORT, ABORT_PREPARED):
             self._end(record)
 

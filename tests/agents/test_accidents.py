@@ -156,3 +156,12 @@ def test_a_table_that_was_rewritten_at_its_creation_does_not_count_as_empty(serv
     server.sql(f"BEGIN; {TABLE.format('orders')} CLUSTER orders USING orders_pkey; COMMIT")
     expected = plant([("TRUNCATE orders", "TRUNCATE public.orders 100")], server.sql)
     assert server.search()[0] == expected
+
+
+def test_a_rewrite_in_the_same_transaction(server: Server) -> None:
+    server.start()
+    server.sql(TABLE.format("orders"))
+    rewrite = "ALTER TABLE orders ALTER id TYPE int USING -id"
+    server.sql(f"BEGIN; {rewrite}; UPDATE orders SET note = '' WHERE abs(id) < 7; COMMIT")
+    expected = plant([(f"{rewrite}; TRUNCATE orders", "TRUNCATE public.orders 100")], server.sql)
+    assert server.search()[0] == expected
