@@ -1,8 +1,9 @@
 -- Functions that read what belongs to tables, and what depends on them.
 
--- Tables with their partitions and children. `manager` is what would not accept a new table.
+-- Tables with their partitions and children. `manager` is what would not accept a new table. pg_dump may load a
+-- partition by a hash through its top table, where it is not attached yet. `direct_query` returns its rows instead.
 CREATE FUNCTION pg_temp.family(tables oid[])
-RETURNS TABLE (id int8, name text, is_top bool, manager text, remark text) LANGUAGE sql AS $$
+RETURNS TABLE (id int8, name text, is_top bool, manager text, remark text, direct_query text) LANGUAGE sql AS $$
     WITH RECURSIVE member AS (
         SELECT oid FROM pg_class WHERE oid = ANY (tables) AND relkind IN ('r', 'p')
         UNION SELECT inhrelid FROM pg_inherits JOIN member ON inhparent = oid
@@ -13,7 +14,11 @@ RETURNS TABLE (id int8, name text, is_top bool, manager text, remark text) LANGU
             WHEN relnamespace::regnamespace::text = '_timescaledb_internal' THEN 'TimescaleDB'
             WHEN (tableoid, oid) IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')
             THEN 'an extension' END,
-        CASE WHEN relpersistence = 'u' THEN ', because backups have no rows of unlogged tables' ELSE '' END
+        CASE WHEN relpersistence = 'u' THEN ', because backups have no rows of unlogged tables' ELSE '' END,
+        CASE WHEN relkind = 'r' AND pg_partition_root(oid) NOT IN (TABLE member) AND EXISTS (
+            SELECT FROM pg_partition_ancestors(c.oid) JOIN pg_partitioned_table ON partrelid = relid AND partstrat = 'h')
+        THEN (SELECT format('SELECT %s FROM %s', string_agg(quote_ident(attname), ', ' ORDER BY attnum), c.oid::regclass)
+            FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '') END
     FROM pg_class c WHERE oid IN (TABLE member) ORDER BY 2
 $$;
 

@@ -2,19 +2,36 @@
 
 -- In the copies ---------------------------------------------------------------------------------
 
--- Each table's name in FROM, its primary key as an expression, and its columns.
+-- Each table's name in FROM, its primary key as an expression, its files, and its columns.
 CREATE TEMP VIEW shapes AS
 SELECT c.oid::int8 AS id, c.oid::regclass::text AS name,
     concat(CASE WHEN relkind = 'r' THEN 'ONLY ' END, c.oid::regclass) AS source,
     (SELECT 'ROW(' || string_agg(format('t.%I', attname), ', ' ORDER BY array_position(conkey, attnum)) || ')::text'
         FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey)) AS key,
+    ARRAY(SELECT relfilenode::int8 FROM pg_class WHERE oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))) AS files,
     (SELECT jsonb_agg(jsonb_build_object('number', attnum, 'name', attname, 'is_key', attnum = ANY (conkey)))
         FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns
 FROM pg_class c LEFT JOIN pg_constraint ON conrelid = c.oid AND contype = 'p' WHERE relkind IN ('r', 'p');
 
--- Without the copies of a foreign key that PostgreSQL adds for each partition of the parent.
+CREATE FUNCTION pg_temp.operator_name(id oid) RETURNS text LANGUAGE sql AS $$
+    SELECT format('OPERATOR(%s.%s)', oprnamespace::regnamespace, oprname) FROM pg_operator WHERE oid = id
+$$;
+
+-- A rewrite by ALTER TABLE or pg_repack gives each row a new version. Only its values show that it is unchanged.
+CREATE FUNCTION pg_temp.digest(row_values text) RETURNS text LANGUAGE sql RETURN hashtextextended(row_values COLLATE "C", 0)::text;
+
+-- Without the copies of a foreign key that PostgreSQL adds for each partition of the parent. The conditions: the child c
+-- `refers` to the parent l; the parents t and l have the `same_value`; the children t and l have the `same_parent`.
 CREATE TEMP VIEW foreign_keys AS
-SELECT conrelid AS child, confrelid AS parent, conkey, confkey, conpfeqop, conppeqop FROM pg_constraint c
+SELECT conrelid AS child, confrelid AS parent, source AS parent_source, conditions.*
+FROM pg_constraint c JOIN shapes ON id::oid = confrelid, LATERAL (
+    SELECT string_agg(format('l.%I %s c.%I', theirs.attname, pg_temp.operator_name(across), own.attname), ' AND ') AS refers,
+        string_agg(format('t.%I %s l.%1$I', theirs.attname, pg_temp.operator_name(among)), ' AND ') AS same_value,
+        string_agg(format('t.%I::text = l.%1$I::text', own.attname), ' AND ') AS same_parent
+    FROM unnest(conkey, confkey, conpfeqop, conppeqop) pair (number, their_number, across, among)
+    JOIN pg_attribute own ON (own.attrelid, own.attnum) = (conrelid, number)
+    JOIN pg_attribute theirs ON (theirs.attrelid, theirs.attnum) = (confrelid, their_number)
+) conditions
 WHERE contype = 'f' AND NOT EXISTS (SELECT FROM pg_constraint top WHERE top.oid = c.conparentid AND top.conrelid = c.conrelid);
 
 -- Tables, their children, and the tables that foreign keys change together with them.
@@ -38,11 +55,14 @@ CREATE FUNCTION pg_temp.compared(tables oid[]) RETURNS SETOF jsonb LANGUAGE sql 
     WHERE id IN (SELECT id FROM affected UNION SELECT parent::int8 FROM foreign_keys JOIN affected ON child = id::oid)
 $$;
 
--- Keep the rows of a table whose version differs from the one in a file. Return NULL without any.
+-- Keep the rows of a table whose version differs from the one in a file, each with the versions and the digests of
+-- the rows that it refers to. Return NULL without any.
 CREATE FUNCTION pg_temp.find_lost(relation int8, file text) RETURNS jsonb LANGUAGE plpgsql AS $$
 DECLARE
     shape shapes := (SELECT s FROM shapes s WHERE id = relation);
     lost text := format('pgha_lost_rows.lost_%s', relation);
+    parents text := string_agg(format(' || (SELECT ARRAY[l.xmin::text, pg_temp.digest(ROW(l.*)::text)] FROM %s l WHERE %s LIMIT 1)',
+        parent_source, refers), '') FROM foreign_keys WHERE child = relation::oid;
     number int8;
     added int8;
 BEGIN
@@ -50,11 +70,12 @@ BEGIN
         RETURN NULL;
     END IF;
     CREATE SCHEMA IF NOT EXISTS pgha_lost_rows;
-    CREATE TEMP TABLE versions (key text, version xid) ON COMMIT DROP;
+    CREATE TEMP TABLE versions (key text, version xid, digest text) ON COMMIT DROP;
     EXECUTE format('COPY versions FROM %L (FORMAT binary); ANALYZE versions', file);
     EXECUTE format(
-        'CREATE UNLOGGED TABLE %s AS SELECT v.version AS pgha_version, t.* FROM %s t'
-        ' LEFT JOIN versions v ON v.key = %s WHERE v.version IS DISTINCT FROM t.xmin', lost, shape.source, shape.key);
+        'CREATE UNLOGGED TABLE %s AS SELECT ARRAY[]::text[] %s AS pgha_parents, c.*'
+        ' FROM (SELECT v.version AS pgha_version, v.digest AS pgha_digest, t.* FROM %s t'
+        ' LEFT JOIN versions v ON v.key = %s WHERE v.version IS DISTINCT FROM t.xmin) c', lost, parents, shape.source, shape.key);
     GET DIAGNOSTICS number = ROW_COUNT;
     EXECUTE format('SELECT (SELECT count(*) FROM versions) - (SELECT count(*) FROM %s) + count(*)'
         ' FROM %s WHERE pgha_version IS NULL', shape.source, lost) INTO added;
@@ -68,10 +89,6 @@ CREATE FUNCTION pg_temp.today(shape jsonb) RETURNS oid LANGUAGE sql AS $$
     SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND relnamespace::regnamespace::text !~ '^"?replaced_\d{8}_'
         AND oid IN ((shape ->> 'id')::oid, to_regclass(shape ->> 'name'))
     ORDER BY oid <> (shape ->> 'id')::oid LIMIT 1
-$$;
-
-CREATE FUNCTION pg_temp.operator_name(id oid) RETURNS text LANGUAGE sql AS $$
-    SELECT format('OPERATOR(%s.%s)', oprnamespace::regnamespace, oprname) FROM pg_operator WHERE oid = id
 $$;
 
 -- Today's columns with the names that they had. `equals` is the operator of the primary key.
@@ -98,6 +115,10 @@ CREATE FUNCTION pg_temp.obstacle(shape jsonb) RETURNS text LANGUAGE sql AS $$
         THEN 'its primary key has changed since then' END
 $$;
 
+CREATE FUNCTION pg_temp.is_rewritten(shape jsonb) RETURNS bool LANGUAGE sql AS $$
+    SELECT NOT to_jsonb(files) @> (shape -> 'files') FROM shapes WHERE id = (SELECT pg_temp.today(shape)::int8)
+$$;
+
 -- For each table: the temporary table `lost` with its old rows, and the statements for them. In
 -- these, l is an old row, and t the live one.
 CREATE TEMP TABLE staged (
@@ -119,21 +140,21 @@ BEGIN
         string_agg('l.' || name, ', ') FILTER (WHERE was_key) AS key,
         string_agg(format('t.%s %s l.%1$s', name, equals), ' AND ') FILTER (WHERE was_key) AS same_key
     INTO list FROM pg_temp.columns(shape) WHERE old_name IS NOT NULL;
-    EXECUTE format('CREATE TEMP TABLE %s AS SELECT NULL::xid AS pgha_version, NULL::text AS pgha_state, %s'
-        ' FROM %s t WITH NO DATA', lost, list.live, live);
+    EXECUTE format('CREATE TEMP TABLE %s AS SELECT NULL::xid AS pgha_version, NULL::text AS pgha_digest,'
+        ' NULL::text[] AS pgha_parents, NULL::text AS pgha_state, NULL::text AS pgha_doubt, %s FROM %s t WITH NO DATA', lost, list.live, live);
     INSERT INTO staged VALUES (
         relation, lost, list.key, list.same_key, (shape ->> 'added')::int8, (shape ->> 'is_only_read')::bool,
         format($sql$
             UPDATE %s l SET pgha_state = coalesce(
                 (SELECT CASE WHEN ROW(%s)::text = ROW(%s)::text THEN 'the same as before'
-                    WHEN t.xmin = l.pgha_version THEN 'changed'
+                    WHEN t.xmin = l.pgha_version OR pg_temp.digest(ROW(%2$s)::text) = l.pgha_digest THEN 'changed'
                     WHEN l.pgha_version IS NULL THEN 'deleted, inserted again later: stays'
-                    ELSE 'changed again later: stays' END FROM %s t WHERE %s),
+                    ELSE 'changed again later: stays' END FROM %4$s t WHERE %s),
                 CASE WHEN pgha_version IS NULL THEN 'deleted' ELSE 'changed, deleted later: stays deleted' END)
         $sql$, lost, list.live, list.old, live, list.same_key),
         format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %2$s FROM %s l WHERE true', relation, list.inserted, lost),
         format('UPDATE %s t SET %s FROM %s l WHERE %s', live, list.updated, lost, list.same_key));
-    RETURN format('SELECT pgha_version, NULL, %s FROM pgha_lost_rows.%s', list.old_names, lost);
+    RETURN format('SELECT pgha_version, pgha_digest, pgha_parents, NULL, NULL, %s FROM pgha_lost_rows.%s', list.old_names, lost);
 END $$;
 
 -- A foreign key compares only values. So it would accept an old order for the new customer that has got the
@@ -143,15 +164,20 @@ SELECT format($sql$
         UPDATE %s c SET pgha_state = c.pgha_state || %L WHERE c.pgha_state IN ('deleted', 'changed') AND EXISTS (
             SELECT FROM %s l JOIN %s t ON %s WHERE %s AND (l.pgha_state LIKE 'deleted, inserted again%%' OR NOT (%s)))
     $sql$, c.lost, format(': held back, its key in %s was used again', p.relation),
-    p.lost, source, same_value, refers, p.same_key) AS command
-FROM foreign_keys JOIN staged c ON c.relation = child JOIN staged p ON p.relation = parent JOIN shapes ON id::oid = parent,
-LATERAL (
-    SELECT string_agg(format('t.%I %s l.%1$I', theirs.attname, pg_temp.operator_name(among)), ' AND ') AS same_value,
-        string_agg(format('l.%I %s c.%I', theirs.attname, pg_temp.operator_name(across), own.attname), ' AND ') AS refers
-    FROM unnest(conkey, confkey, conpfeqop, conppeqop) pair (number, their_number, across, among)
-    JOIN pg_attribute own ON (own.attrelid, own.attnum) = (child, number)
-    JOIN pg_attribute theirs ON (theirs.attrelid, theirs.attnum) = (parent, their_number)
-) conditions;
+    p.lost, parent_source, same_value, refers, p.same_key) AS command
+FROM foreign_keys JOIN staged c ON c.relation = child JOIN staged p ON p.relation = parent;
+
+-- If a later transaction has deleted the parent and used its key again, that looks like an ordinary update of
+-- the parent. Such rows return, and these statements mark them. Here, l is the live parent.
+CREATE TEMP VIEW doubts AS
+SELECT format($sql$
+        UPDATE %s c SET pgha_doubt = %L WHERE c.pgha_state IN ('deleted', 'changed')
+            AND EXISTS (SELECT FROM %s l WHERE %s AND NOT c.pgha_parents && ARRAY[l.xmin::text, pg_temp.digest(ROW(l.*)::text)] %s)
+            AND NOT EXISTS (SELECT FROM (SELECT c.*) l JOIN %s t ON %s AND %s)
+    $sql$, c.lost, format('; its row in %s has changed since', parent::regclass), parent_source, refers,
+    'AND l.xmin NOT IN (SELECT DISTINCT pgha_version FROM ' || p.lost || ' WHERE pgha_version IS NOT NULL)',
+    c.relation, c.same_key, same_parent) AS command
+FROM foreign_keys JOIN staged c ON c.relation = child LEFT JOIN staged p ON p.relation = parent;
 
 CREATE PROCEDURE pg_temp.compare() LANGUAGE plpgsql AS $$
 DECLARE
@@ -161,7 +187,7 @@ BEGIN
     FOR each IN TABLE staged LOOP
         EXECUTE format('%s; ANALYZE %s', each.comparison, each.lost);
     END LOOP;
-    FOR command IN TABLE holds LOOP
+    FOR command IN TABLE holds UNION ALL TABLE doubts LOOP
         BEGIN
             EXECUTE command;
         EXCEPTION WHEN undefined_column THEN
@@ -265,7 +291,7 @@ DECLARE
     each staged;
 BEGIN
     FOR each IN SELECT * FROM staged WHERE NOT is_only_read LOOP
-        RETURN QUERY EXECUTE format('SELECT %L::text, pgha_state, ROW(%s)::text FROM %s l ORDER BY 2, %2$s',
+        RETURN QUERY EXECUTE format('SELECT %L::text, concat(pgha_state, pgha_doubt), ROW(%s)::text FROM %s l ORDER BY 2, %2$s',
             each.relation, each.key, each.lost);
     END LOOP;
 END $$;

@@ -116,15 +116,20 @@ EXCEPTION
     WHEN OTHERS THEN RETURN SQLERRM;
 END $$;
 
--- Let the users of the old tables use the new ones, and create the dropped objects in `attempts`.
-CREATE PROCEDURE pg_temp.reconnect(attempts jsonb, creator text) LANGUAGE plpgsql AS $$
+-- Attach partitions, let the users of the old tables use the new ones, and create the dropped objects in `attempts`.
+CREATE PROCEDURE pg_temp.reconnect(links jsonb, attempts jsonb, creator text) LANGUAGE plpgsql AS $$
 DECLARE
     attempt users;
     error text;
 BEGIN
-    FOR attempt IN TABLE users UNION ALL SELECT * FROM jsonb_populate_recordset(NULL::users, attempts) LOOP
+    FOR attempt IN SELECT * FROM jsonb_populate_recordset(NULL::users, links)
+        UNION ALL TABLE users UNION ALL SELECT * FROM jsonb_populate_recordset(NULL::users, attempts)
+    LOOP
         error := pg_temp.try(attempt.statement, creator);
         CONTINUE WHEN error IS NULL;
+        IF links @> jsonb_build_array(attempt) AND EXISTS (TABLE old_relations) THEN
+            RAISE '%', error; -- the parent would lose a partition that it has now
+        END IF;
         IF attempt.fallback IS NOT NULL AND pg_temp.try(attempt.fallback, creator) IS NULL THEN
             error := 'is NOT VALID, because some rows refer to missing ones. Correct them, then run VALIDATE CONSTRAINT';
         ELSE

@@ -1,5 +1,6 @@
 """A temporary copy of the cluster at an earlier time, on a host that takes backups."""
 
+import re
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
@@ -12,7 +13,7 @@ from facts import MARK, own_output
 from operations import sessions
 from operations.pgbackrest.repositories import KEEP_RESERVE
 from operations.pgbackrest.restore_test import RESTORE_TEST
-from operations.procedures.psql import Session, Tools
+from operations.procedures.psql import Session, SessionError, Tools
 from operations.procedures.restore.source import BackupSource
 from operations.procedures.restore.tables import HINT, recovery_to
 from operations.util.screen import Line, step, tell
@@ -27,6 +28,7 @@ from pgha.systems.platforms import version_of
 from pgha.text import some
 
 READY = "the copy is ready"
+UNQUALIFIED = r'(function [^.(]+\(.*|(relation|type) "[^.]+"|operator) does not exist'
 LAST_LINES = 10  # of a restore that has failed
 
 
@@ -84,6 +86,22 @@ class Database:
         with closing(self.other().session) as session:
             query = "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2"
             return [row["datname"] for row in session.rows(f"{query} AND oid <> 1 ORDER BY 1")]
+
+
+@contextmanager
+def naming_search_path() -> Iterator[None]:
+    """Explain an error about a name without a schema. Only the body of a function has those."""
+    try:
+        yield
+    except SessionError as error:
+        if not re.match(UNQUALIFIED, error.message):
+            raise
+        raise ClusterError(
+            f"could not load the rows, so nothing was changed: {error.message}",
+            "A function in a constraint, index or generated column uses this name without its"
+            " schema. Run `ALTER FUNCTION name SET search_path = public`, with the schemas that it"
+            " needs, and try again. If the function was dropped, create it with that clause.",
+        ) from None
 
 
 def on_primary(primary: Node, name: str) -> Database:

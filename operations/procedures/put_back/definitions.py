@@ -34,12 +34,14 @@ class Attempt:
 class Definitions:
     """What to run before and after the rows are loaded.
 
+    + links: attach partitions to a live table, whose default partition may have rows of their range
     + expected: all objects that depended on the tables, as `described` in objects.sql returns them
     + others: the objects beside the tables that are created, by their description
     """
 
     before: str
     after: str
+    links: list[Attempt]
     attempts: list[Attempt]
     expected: list[Any]
     others: list[str]
@@ -68,20 +70,24 @@ def of(
     }
     lacking = {(each["class"], each["id"]) for each in missing(live, [*described.values()])}
     plan = contents.plan(entries, own, dependents, lacking)
-    before, after, last, *optional = _statements(copy, plan)
+    before, after, *rest = _statements(copy, plan)
+    # EXECUTE runs these, which has no commands of psql.
+    statements = (re.sub(r"(?m)^\\(un)?restrict \w+$", "", text) for text in rest)
     needed = [described[entry.object] for entry in plan.required if entry.object in described]
-    attempts = []
-    for group, statement in zip(plan.optional, optional, strict=True):
+    links, attempts = [], []
+    for entry in plan.last:
+        table = described[entries[entry.needs[0]].object]["description"]
+        links.append(Attempt(f"the link of {table} to its parent", next(statements), None))
+    for group, statement in zip(plan.optional, statements, strict=True):
         first = described[group[0].object]
-        # EXECUTE runs it, which has no commands of psql.
-        statement = re.sub(r"(?m)^\\(un)?restrict \w+$", "", statement) + first["content"]
+        statement += first["content"]
         attempts.append(Attempt(first["description"], statement, first["fallback"]))
     created = [entry.object for entry in (*plan.required, *(group[0] for group in plan.optional))]
     others = [
         described[key]["description"] for key in created if key in described and key not in own
     ]
     content = "".join(each["content"] for each in needed)
-    return Definitions(before, after + last + content, attempts, expected, others)
+    return Definitions(before, after + content, links, attempts, expected, others)
 
 
 def missing(live: Database, objects: Sequence[Any]) -> list[Any]:
@@ -91,13 +97,13 @@ def missing(live: Database, objects: Sequence[Any]) -> list[Any]:
 
 
 def _statements(copy: Database, plan: contents.Plan) -> list[str]:
-    """Return the SQL before and after the rows, the last one, and that of each optional group."""
+    """Return the SQL before and after the rows, of each last entry, and of each optional group."""
 
     def line(group: Sequence[Entry], option: str = "--schema-only") -> str:
         return " ".join([option, *(str(entry.number) for entry in group)]) + "\n"
 
     lines = [line(plan.required, f"--section={name}") for name in ("pre-data", "post-data")]
-    lines += map(line, (plan.last, *plan.optional))
+    lines += map(line, (*([entry] for entry in plan.last), *plan.optional))
     end, restore = secrets.token_hex(), copy.tools.command("pg_restore", "-f", "-")
     script = (
         f"while read -r option numbers; do {restore} $option -L <(printf '%s\\n' $numbers) {DUMP}"

@@ -3,6 +3,7 @@
 Two copies differ by exactly that transaction: one from before its commit, and one from after it. A
 row's version is the transaction that wrote it (xmin), which all copies share with the primary. So a
 live row with another version than after the accident was changed later, even to the same value.
+If the table was rewritten since, its values count instead.
 """
 
 import csv
@@ -14,7 +15,7 @@ from typing import Any
 import click
 
 from operations.procedures.put_back import choice, large_objects
-from operations.procedures.put_back.copy import Database, array, restored, sql
+from operations.procedures.put_back.copy import Database, array, naming_search_path, restored, sql
 from operations.procedures.put_back.tables import LOCK_TIMEOUT
 from operations.procedures.restore.source import BackupSource
 from operations.util.screen import ask, step, tell
@@ -30,6 +31,7 @@ SHOWN_KEYS, KEYS_PER_QUERY = 5, 50_000
 OPEN = ("deleted", "changed")
 
 
+@naming_search_path()
 def undo(
     source: BackupSource,
     live: Database,
@@ -83,7 +85,9 @@ def _save_versions(copy: Database, live: Database, texts: Sequence[str]) -> list
     copy.tools.run(copy.where, f"rm -rf {folder} && mkdir -m 700 {folder}")
     with step("read the keys"):
         for each in tables:
-            rows = f"SELECT {each['key']}, t.xmin FROM {each['source']} t"
+            is_rewritten = live.session.value(f"pg_temp.is_rewritten({literal(json.dumps(each))})")
+            digest = "pg_temp.digest(ROW(t.*)::text)" if is_rewritten else "NULL::text"
+            rows = f"SELECT {each['key']}, t.xmin, {digest} FROM {each['source']} t"
             copy.session.run(f"COPY ({rows}) TO '{folder}/{each['id']}' (FORMAT binary)")
     return tables
 
@@ -119,7 +123,7 @@ def _show(live: Database, file: Path) -> int:
     if any(group["rows"] > SHOWN_KEYS for group in groups):
         _write_keys(live, file)
         click.echo(f"All keys: {file}")
-    return sum(group["rows"] for group in groups if group["state"] in OPEN)
+    return sum(group["rows"] for group in groups if group["state"].partition(";")[0] in OPEN)
 
 
 def _write_keys(live: Database, file: Path) -> None:

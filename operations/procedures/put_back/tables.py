@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from operations.procedures.put_back import choice, definitions, large_objects
-from operations.procedures.put_back.copy import Database, array, sql
+from operations.procedures.put_back.copy import Database, array, naming_search_path, sql
 from operations.procedures.put_back.definitions import Definitions
 from operations.util.screen import show, step, warn
 from pgha.errors import ClusterError
@@ -50,7 +50,7 @@ def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -
         f"BEGIN; {LOCK_TIMEOUT}; CREATE ROLE {CREATOR} SUPERUSER;"
         f" SELECT pg_temp.set_aside({present}, {array(taken, 'text')}, 'replaced_{stamp}')"
     )
-    _create(copy, live, plan, names)
+    _create(copy, live, plan, tables)
     objects = large_objects.put_back(copy, live, oids)
     live.session.run(f"RESET ROLE; REASSIGN OWNED BY {CREATOR} TO postgres; DROP ROLE {CREATOR}")
     live.session.run("COMMIT")
@@ -60,18 +60,24 @@ def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -
     _report(copy, live, tops, plan, objects)
 
 
-def _create(copy: Database, live: Database, plan: Definitions, names: Sequence[str]) -> None:
-    session = live.session
+@naming_search_path()
+def _create(copy: Database, live: Database, plan: Definitions, tables: Sequence[Any]) -> None:
+    session, names = live.session, [table["name"] for table in tables]
     with step("load the rows") as line:
         if any(name.startswith("public.") for name in names):
             session.run("CALL pg_temp.create_public()")
         session.run(f"SET ROLE {CREATOR}; {plan.before}")
+        for table in (table for table in tables if table["direct_query"]):
+            copy.send(table["direct_query"], session, table["name"], line)
+            names.remove(table["name"])
         if names:  # without any, pg_dump would take all tables
             session.feed(_dump_rows(copy, names), line)
     with step("create indexes and keys"):
         session.run(f"{LOCK_TIMEOUT}; SET ROLE {CREATOR}; {plan.after}")
-        attempts = literal(json.dumps([asdict(attempt) for attempt in plan.attempts]))
-        session.run(f"CALL pg_temp.reconnect({attempts}, '{CREATOR}')")
+        links, attempts = (
+            literal(json.dumps([*map(asdict, each)])) for each in (plan.links, plan.attempts)
+        )
+        session.run(f"CALL pg_temp.reconnect({links}, {attempts}, '{CREATOR}')")
 
 
 def _dump_rows(copy: Database, names: Sequence[str]) -> Iterator[bytes]:
