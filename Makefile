@@ -7,7 +7,7 @@ BIN := .venv/bin
 # Container images often set this. Each of the tests' many processes would compile all modules again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help setup cluster demo docs test lint unit unit-slow test-matrix short e2e test-long test-backup test-alerts test-faults test-random test-baseline \
+.PHONY: help setup cluster demo docs test lint unit unit-slow test-oracle test-matrix short e2e test-long test-backup test-alerts test-faults test-random test-baseline \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-el10 test-all test-shard acceptance test-vagrant \
     bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
@@ -51,7 +51,7 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
 
 # These search through many cases, or have other programs check the generated files.
 SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
-    agents/test_accidents agents/test_defects agents/test_failover_model oracle/test_lost_rows \
+    agents/test_accidents agents/test_defects agents/test_failover_model oracle/test_generated oracle/test_reviewed \
     pgha/postgres/test_real_logins pgha_cli/test_cluster_folder templates/test_adopt_script templates/test_alerts \
     templates/test_restore_script templates/test_shell)
 
@@ -61,6 +61,11 @@ unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (th
 
 unit-slow: .venv/ready $(BIN)/promtool  ## run the other tests that need no hosts (two minutes)
 	$(BIN)/pytest -q -n auto $(SLOW_TESTS)
+
+test-oracle: export PGHA_CASES ?= 2000
+test-oracle: export PGHA_TABLES ?= .
+test-oracle: .venv/ready  ## undo generated accidents, and those in PostgreSQL's regression database (half an hour)
+	$(BIN)/pytest -q -rP -n auto tests/oracle
 
 test-matrix: .venv/ready  ## run every command in every state of a simulated cluster (five minutes)
 	PGHA_MATRIX=whole $(BIN)/pytest -q -n auto tests/day2/test_matrix.py

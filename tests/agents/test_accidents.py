@@ -1,12 +1,10 @@
 """The search for accidents, on the WAL of a real PostgreSQL of this machine.
 
-A short script takes the place of pgBackRest. tests/e2e/test_accidents.py has a whole cluster.
+tests/e2e/test_accidents.py has a whole cluster.
 """
 
-import json
 import shutil
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -16,16 +14,12 @@ import pytest
 
 from facts.catalog import CatalogRows
 from pgha.procedures.restore.names import written
+from tests.support import wal_search
 from tests.support.accidents import FIRST, SECOND, SETUP, TABLE, plant
-from tests.support.clusters import ROOT
 from tests.support.local_postgres import BINARIES, needs_postgres
 
 pytestmark = needs_postgres
-PGBACKREST = """case $1 in
-    archive-get) cp "$0/$2" "$3" 2>/dev/null ;;
-    repo-ls) ls "$0" | sed 's/.*/"&-": {"time": 1}/' | paste -sd, | sed 's/.*/{&}/' ;;
-esac"""
-OPTIONS = "-h '' -F -c wal_keep_size=1GB -c max_prepared_transactions=1 -c wal_init_zero=off"
+OPTIONS = f"-h '' -F {wal_search.OPTIONS}"
 
 
 class Server:
@@ -47,26 +41,15 @@ class Server:
         return self.run("psql", "-XAtqv", "ON_ERROR_STOP=1", stdin=script)
 
     def switch(self) -> str:
-        return self.sql("SELECT pg_walfile_name(pg_switch_wal())")
+        return self.sql(wal_search.SWITCH)
 
     def forget_wal(self) -> None:
         self.first = self.switch()
         self.sql("CHECKPOINT")
 
     def search(self) -> tuple[list[str], dict[str, Any]]:
-        catalog = [*map(json.loads, self.sql(CatalogRows.query).splitlines())]
-        last = self.switch()
-        request = {
-            "pgbackrest": ["sh", "-c", PGBACKREST, str(self.wal)], "archive": "", "pg_control": "",
-            "pg_waldump": f"{BINARIES[-1]}/pg_waldump", "since": 0, "until": 1e12,
-            "version": int((self.home / "data/PG_VERSION").read_text()), "catalog": catalog,
-            "segments": sorted(f.name for f in self.wal.iterdir() if self.first < f.name <= last),
-        }  # fmt: skip
-        output = subprocess.check_output(
-            [sys.executable, "-m", "agents.accidents"], input=json.dumps(request), text=True,
-            cwd=self.home, env={"PYTHONPATH": str(ROOT)},
-        )  # fmt: skip
-        result = json.loads(output.splitlines()[-1])
+        catalog = self.sql(CatalogRows.query)
+        result = wal_search.search(self.home, catalog, self.first, self.switch())
         return [
             f"{each['xid']} {each['action']} {written(each['name'])} {each['rows']}"
             for each in result["accidents"]

@@ -11,6 +11,12 @@ TABLES = ("customers", "orders", "items")
 PARENTS = {"orders": "customers", "items": "orders"}
 ROWS = 8
 ON_DELETE, ON_UPDATE = ("CASCADE", "SET NULL", "NO ACTION"), ("CASCADE", "CASCADE", "NO ACTION")
+BUSY_TABLE = [
+    "CREATE TABLE events AS SELECT generate_series(1, 9000) id",
+    "CREATE INDEX ON events (id)",
+]
+JOB = """DO $$BEGIN FOR n IN 1..600 LOOP
+    DELETE FROM events WHERE id >= 12 * n AND id < 12 * (n + 1); COMMIT; END LOOP; END$$;"""
 
 
 class Case(NamedTuple):
@@ -18,6 +24,8 @@ class Case(NamedTuple):
 
     + named: the tables that the user names
     + referenced: the column that foreign keys refer to
+    + is_whole: the user puts whole tables back, not only rows
+    + is_busy: a job keeps deleting rows of a fourth table, as the accident has
     """
 
     setup: list[str]
@@ -25,6 +33,8 @@ class Case(NamedTuple):
     later: list[str]
     named: list[str]
     referenced: str
+    is_whole: bool
+    is_busy: bool
 
 
 def draw(seed: int, number: int) -> Case:
@@ -36,7 +46,15 @@ def draw(seed: int, number: int) -> Case:
     used = random.choices([*victims, *victims, *TABLES], k=random.choice((0, 6, 12, 18)))
     later = [_work(random, table, step) for step, table in enumerate(used)]
     named = random.choice(([*TABLES], sorted({*victims}), [random.choice(TABLES)]))
-    return Case(setup, accident, later, named, referenced)
+    is_whole, is_busy = random.random() < 0.2, random.random() < 0.15
+    if is_whole and random.random() < 0.7:
+        has_part = f"{victims[0]}_low" in str(setup) and random.random() < 0.6
+        named = [victims[0] + "_low" * has_part]
+        accident = [f"DROP TABLE {named[0]} CASCADE"]
+    if is_busy:
+        setup += BUSY_TABLE
+        accident.append("DELETE FROM events WHERE id <= 10")
+    return Case(setup, accident, later, named, referenced, is_whole, is_busy)
 
 
 def _table(random: Random, table: str, referenced: str) -> list[str]:
@@ -55,6 +73,11 @@ def _table(random: Random, table: str, referenced: str) -> list[str]:
             f"CREATE TABLE {table} ({columns}) PARTITION BY RANGE (id)",
             f"CREATE TABLE {table}_low PARTITION OF {table} FOR VALUES FROM (0) TO (5)",
             f"CREATE TABLE {table}_rest PARTITION OF {table} DEFAULT",
+        ]
+    elif table == "items" and random.random() < 0.3:
+        statements += [
+            "CREATE TABLE items_low (PRIMARY KEY (id)) INHERITS (items)",
+            "INSERT INTO items_low SELECT -n, 'heir ' || n, 1 FROM generate_series(201, 206) n",
         ]
     rows = (f"({n}, '{table} {n}', 1, {_key(random)}, {n})" for n in range(1, ROWS + 1))
     return [*statements, f"INSERT INTO {table} VALUES {', '.join(rows)}"]
@@ -79,7 +102,8 @@ def _work(random: Random, table: str, step: int) -> str:
     return random.choice((
         insert, insert, insert,
         f"UPDATE {table} SET amount = 3 WHERE id = {_key(random)}",
-        f"DELETE FROM items WHERE id = {_key(random)}",
+        f"DELETE FROM {table} WHERE id = {_key(random)}",
+        f"DELETE FROM {table} WHERE id = {key}; {insert}",
         f"CLUSTER {table} USING {table}_pkey",
         f"ALTER TABLE {table} ALTER amount TYPE bigint",
     ))  # fmt: skip

@@ -44,15 +44,21 @@ class Server:
         options = ["-XAtq", "-v", "ON_ERROR_STOP=1", "-U", user, "-d", database]
         return self.run("psql", *options, stdin=statements)
 
+    def start(self, options: str = "") -> None:
+        options += f" -c fsync=off -c listen_addresses= -k {self.home}"
+        self.run("pg_ctl", "start", "-D", self.data, "-l", self.home / "log", "-o", options)
+
+    def crash(self) -> None:
+        self.run("pg_ctl", "restart", "-D", self.data, "-l", self.home / "log", "-m", "immediate")
+
 
 @contextmanager
-def running_server() -> Iterator[Server]:
+def running_server(options: str = "") -> Iterator[Server]:
     with tempfile.TemporaryDirectory() as home:
         shutil.chown(home, "postgres")
         server = Server(Path(home))
         server.run("initdb", "-D", server.data, "-A", "trust", "--no-sync", "--no-locale", "-EUTF8")
-        options = f"-c fsync=off -c listen_addresses= -k {home}"
-        server.run("pg_ctl", "start", "-D", server.data, "-l", f"{home}/log", "-o", options)
+        server.start(options)
         try:
             yield server
         finally:

@@ -1,0 +1,34 @@
+"""Lets the product run its programs on this machine instead of over SSH."""
+
+import subprocess
+from multiprocessing.pool import ThreadPool
+from unittest.mock import Mock
+
+import pytest
+
+from operations import sessions
+from operations.procedures.put_back import rows
+from tests.oracle.scene import Scene
+from tests.support import wal_search
+from tests.support.local_postgres import running_server
+
+
+def start(_, words, **streams):
+    return subprocess.Popen(
+        words, user="postgres", cwd="/", env={}, stdin=subprocess.PIPE, **streams
+    )
+
+
+@pytest.fixture(scope="module")
+def scene():
+    with (
+        running_server(f"{wal_search.OPTIONS} -c wal_buffers=64kB -c jit=off") as server,
+        pytest.MonkeyPatch.context() as patches,
+        ThreadPool(2) as threads,  # gevent has not patched this process, so greenlets would block
+    ):
+        own = Scene(server)
+        patches.setattr(sessions, "start", start)
+        patches.setattr(rows, "restored", own.restored)
+        patches.setattr(rows, "_show", rows._write_keys)
+        patches.setattr("operations.procedures.psql.gevent", Mock(spawn=threads.apply_async))
+        yield own

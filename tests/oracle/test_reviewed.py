@@ -1,0 +1,97 @@
+"""Accidents in tables that are too special for the generator."""
+
+import pytest
+
+from pgha.errors import ClusterError
+from tests.support.local_postgres import needs_postgres
+
+pytestmark = needs_postgres
+
+
+def test_one_refused_row_does_not_cost_a_subtransaction_for_each_other_row(scene):
+    scene.happen(
+        "CREATE TABLE users (id int PRIMARY KEY, mail int UNIQUE);"
+        " INSERT INTO users SELECT n, n FROM generate_series(1, 2000) n",
+        "DELETE FROM users",
+        "INSERT INTO users VALUES (0, 700)",
+    )
+    assert [key for key, state in scene.lost_rows("users").items() if "refuses" in state] == [
+        ("users", "(700)")
+    ]
+    result = scene.sql("SELECT count(*), count(DISTINCT xmin::text) < 20 FROM users")
+    assert result == "2000|t"
+
+
+def test_a_temporal_primary_key(scene):
+    if int(scene.sql("SHOW server_version_num", "postgres")) < 180000:
+        pytest.skip("PostgreSQL 18 has added such keys")
+    scene.happen(
+        "CREATE EXTENSION btree_gist;"
+        " CREATE TABLE rooms (id int, days int4range, PRIMARY KEY (id, days WITHOUT OVERLAPS));"
+        " INSERT INTO rooms VALUES (1, '[1,3)'), (1, '[3,5)')",
+        "DELETE FROM rooms",
+        "INSERT INTO rooms VALUES (1, '[4,9)')",
+    )
+    assert sorted(scene.lost_rows("rooms").values()) == [
+        "deleted: a constraint refuses the old row",
+        "deleted: put back",
+    ]
+
+
+def test_rows_return_after_a_rewrite_unless_they_have_changed(scene):
+    scene.happen(
+        "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1), (2, 2)",
+        "UPDATE t SET n = 0",
+        "UPDATE t SET n = 9 WHERE id = 2; ALTER TABLE t ALTER n TYPE bigint, ADD note text",
+    )
+    scene.lost_rows("t")
+    assert scene.sql("SELECT n FROM t ORDER BY id").split() == ["1", "9"]
+
+
+@pytest.mark.parametrize("undo", ["lost_rows", "put_back"])
+@pytest.mark.parametrize("body", ["positive(n)", "EXISTS (TABLE allowed)"])
+def test_the_hint_repairs_a_constraint_that_needs_a_search_path(scene, undo, body):
+    scene.happen(
+        "CREATE FUNCTION positive(n int) RETURNS bool RETURN n > 0; CREATE TABLE allowed AS SELECT;"
+        f" CREATE FUNCTION f(n int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN {body}; END';"
+        " CREATE TABLE t (id int PRIMARY KEY CHECK (f(id))); INSERT INTO t VALUES (1)",
+        "DELETE FROM t",
+    )
+    with pytest.raises(ClusterError, match="ALTER FUNCTION"):
+        getattr(scene, undo)("t")
+    scene.sql("ALTER FUNCTION f SET search_path = public")
+    scene.sql("DROP SCHEMA IF EXISTS pgha_lost_rows CASCADE", "before")
+    getattr(scene, undo)("t")
+    assert scene.sql("TABLE t") == "1"
+
+
+def test_a_partition_by_the_hash_of_an_enum(scene):
+    scene.happen(
+        "CREATE TYPE e AS ENUM ('a', 'b'); CREATE TABLE t (e e PRIMARY KEY) PARTITION BY HASH (e);"
+        " CREATE TABLE part PARTITION OF t FOR VALUES WITH (MODULUS 1, REMAINDER 0);"
+        " INSERT INTO t VALUES ('a'), ('b')",
+        "DROP TABLE part",
+    )
+    assert (scene.put_back("part"), scene.sql("SELECT count(*) FROM t")) == ("", "2")
+
+
+def test_a_partition_whose_range_has_a_row_in_the_default_one_returns_detached(scene):
+    scene.happen(
+        "CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE rest PARTITION OF t DEFAULT;"
+        " CREATE TABLE part PARTITION OF t FOR VALUES IN (1, 2); INSERT INTO t VALUES (1)",
+        "DROP TABLE part",
+        "INSERT INTO t VALUES (2)",
+    )
+    assert "table public.part to its parent could not be created" in scene.put_back("part")
+    assert scene.sql("TABLE part; TABLE t").split() == ["1", "2"]
+
+
+def test_a_live_partition_stays_if_the_old_one_cannot_be_attached(scene):
+    scene.happen(
+        "CREATE TABLE t (n int) PARTITION BY LIST (n); CREATE TABLE part PARTITION OF t DEFAULT",
+        "TRUNCATE part",
+        "ALTER TABLE t ADD note text; INSERT INTO t VALUES (2)",
+    )
+    with pytest.raises(ClusterError, match="missing column"):
+        scene.put_back("part")
+    assert scene.sql("SELECT n FROM t") == "2"
