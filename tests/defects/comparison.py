@@ -114,7 +114,7 @@ def during(target: Target, round_: Round) -> Iterator[list[str]]:
             end(target, [host])
 
 
-def run(target: Target, plan: LoadPlan, round_: Round, file: Path) -> Outcome:
+def run(target: Target, plan: LoadPlan, round_: Round, file: Path, tries: int = 2) -> Outcome:
     """Run a round on a healthy cluster, and leave a healthy one."""
     wait_until("a healthy cluster", target.is_healthy)
     primary, fault = target.primary(), FAULTS[round_.loss]
@@ -147,6 +147,8 @@ def run(target: Target, plan: LoadPlan, round_: Round, file: Path) -> Outcome:
         for each in seen.observations
         if isinstance(each, Read) and began < each.ended < ended
     ]
-    shares = (sum(served) / len(served) if served else 0 for served in (writes, reads))
     missing = invariants.lost_writes(seen.writes, seen.stored)
+    if not (reads or missing) and tries > 1:  # the only reader was in a query to a lost replica
+        return run(target, plan, round_, file, tries - 1)
+    shares = (sum(served) / len(served) if served else 0 for served in (writes, reads))
     return Outcome(next(shares), next(shares), kept_primary, outage, len(missing))

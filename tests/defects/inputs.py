@@ -77,6 +77,11 @@ class Defect(NamedTuple):
         return f"{self.kind} {self.name} is {self.manner}"
 
     @property
+    def ends_quorum_commit(self) -> bool:
+        """Return whether Patroni takes this for the order to replicate asynchronously."""
+        return self.name == "synchronous_mode"
+
+    @property
     def stops_the_gate(self) -> bool:
         """Return whether no promotion of its member can be safe. docs/failover.md lists these."""
         return self.name in (HOOK, LAUNCHER) or (self.name, self.manner) == (LIBRARY, MISSING)

@@ -45,11 +45,12 @@ def alone(round_: Round) -> Outcome:
 def compare(round_: Round, folder) -> tuple[bool, str]:
     """Return whether pgha has done no worse than Patroni alone, and what both have done."""
     own = comparison.run(bed.TARGET, control.load_plan(bed.NAME), round_, folder / "clients")
-    assert own.lost == 0, f"{round_}: {own.lost} acknowledged writes are lost"
+    may_lose = round_.defect and round_.defect.ends_quorum_commit
+    assert may_lose or not own.lost, f"{round_}: {own.lost} acknowledged writes are lost"
     # A defect does not make Patroni better, so most rounds need no second run.
     other = alone(round_._replace(defect=None, place=comparison.PLACES[0]))
     other = alone(round_) if own.is_worse_than(other) else other
-    was_at_risk = other.lost > 0
+    was_at_risk = other.lost > own.lost
     return was_at_risk or not own.is_worse_than(other), f"pgha: {own}; Patroni alone: {other}"
 
 
