@@ -1,6 +1,7 @@
 """Lets the product run its programs on this machine instead of over SSH."""
 
 import subprocess
+from io import StringIO
 from multiprocessing.pool import ThreadPool
 from unittest.mock import Mock
 
@@ -29,6 +30,7 @@ def scene():
         own = Scene(server)
         patches.setattr(sessions, "start", start)
         patches.setattr(rows, "restored", own.restored)
+        patches.setattr("operations.util.screen.terminal", StringIO)
         patches.setattr(rows, "_show", rows._write_keys)
         patches.setattr("operations.procedures.psql.gevent", Mock(spawn=threads.apply_async))
         yield own

@@ -95,3 +95,22 @@ def test_a_live_partition_stays_if_the_old_one_cannot_be_attached(scene):
     with pytest.raises(ClusterError, match="missing column"):
         scene.put_back("part")
     assert scene.sql("SELECT n FROM t") == "2"
+
+
+def test_a_view_that_needs_the_primary_key(scene):
+    scene.happen(
+        "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 2);"
+        " CREATE VIEW v AS SELECT * FROM t GROUP BY id",
+        "DROP TABLE t CASCADE",
+    )
+    assert (scene.put_back("t"), scene.sql("TABLE v")) == ("", "1|2")
+
+
+def test_a_partition_with_partitions_and_a_primary_key(scene):
+    scene.happen(
+        "CREATE TABLE t (n int PRIMARY KEY) PARTITION BY LIST (n);"
+        " CREATE TABLE part PARTITION OF t DEFAULT PARTITION BY LIST (n);"
+        " CREATE TABLE leaf PARTITION OF part DEFAULT; INSERT INTO t VALUES (1)",
+        "DROP TABLE part",
+    )
+    assert (scene.put_back("part"), scene.sql("TABLE t")) == ("", "1")

@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 
 Object = tuple[int, int]
 """The OID of a catalog, and that of a row in it."""
-RELATIONS, CONSTRAINTS = 1259, 2606
 PUBLIC = (2615, 2200)
 ENTRY = re.compile(r"^(\d+); (\d+) (\d+) (.*)(?:\n;\tdepends on:(.*))?", re.MULTILINE)
 # These refer to other objects, which may have changed. A policy does, too, but it protects rows.
@@ -56,6 +55,11 @@ def parse(listing: str) -> dict[int, Entry]:
         # The schema public may have no entry. Its privileges then take its place.
         if entry.title.startswith("ACL - SCHEMA public ") and not entries.keys() & entry.needs:
             entries[number] = replace(entry, object=PUBLIC)
+        # A view that needs a primary key is first created with only NULLs. This rule is its query.
+        if entry.title.startswith("RULE ") and " _RETURN " in entry.title:
+            title = "VIEW " + entry.title.removeprefix("RULE ").replace(" _RETURN ", " ")
+            for view in (each for each in entries.values() if each.title == title):
+                entries[number] = replace(entry, object=(0, 0), needs=(view.number,))
     return entries
 
 
@@ -88,8 +92,8 @@ def plan(
     groups = {number: [entry] for number, entry in entries.items() if number in wanted}
     for number, entry in entries.items():
         owner = entry.needs[0] if entry.needs and not entry.object[0] else None
-        kinds = {need: entries[need].object[0] for need in entry.needs if need in entries}
-        outside = any(kinds[need] in (RELATIONS, CONSTRAINTS) for need in kinds.keys() - required)
+        others = (entries[need] for need in entry.needs if need in entries and need not in required)
+        outside = any(other.title.startswith("TABLE ") for other in others)
         if number in required or (owner in required and not outside):
             result.required.append(entry)
         elif owner in required and not entry.title.startswith("INDEX ATTACH "):
