@@ -51,6 +51,11 @@ def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -
         f" SELECT pg_temp.set_aside({present}, {array(taken, 'text')}, 'replaced_{stamp}')"
     )
     _create(copy, live, plan, tables)
+    live.session.run(
+        "INSERT INTO problems SELECT 'index ' || name, 'is new, because the parent needs it'"
+        f" FROM unnest(pg_temp.relation_names({present})) name"
+        f" WHERE name <> ALL ({array(taken, 'text')})"
+    )
     objects = large_objects.put_back(copy, live, oids)
     live.session.run(f"RESET ROLE; REASSIGN OWNED BY {CREATOR} TO postgres; DROP ROLE {CREATOR}")
     live.session.run("COMMIT")
