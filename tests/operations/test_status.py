@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from facts.archive import WalRoom
 from facts.gate import Gate
 from operations import status
 from pgha.procedures import states
@@ -63,6 +64,15 @@ def test_a_hanging_primary_is_no_second_leader(capsys, monkeypatch, other: str, 
     monkeypatch.setattr("operations.util.connection.hanging", lambda: {"node2": "its disk hangs"})
     screen = printed(capsys, facts={"PatroniStatus": {"node1": other, "node2": "leader"}})
     assert f"10.0.0.12 {role} hanging" in " ".join(screen.split())
+
+
+def test_status_says_when_unarchived_wal_fills_the_disk(capsys, monkeypatch) -> None:
+    rooms = {"node1": WalRoom(9 << 30, 1 << 30, 1800), "node2": WalRoom(0, 1 << 30, 9000)}
+    monkeypatch.setattr(status, "_backlogs", lambda: rooms)
+    screen = printed(capsys, facts={"PatroniStatus": {"node1": "leader", "node2": "streaming"}})
+    assert "for 30 min, and the disk of node1 is full in about 4.5 hours\n" in screen
+    screen = printed(capsys, facts={"PatroniStatus": {"node1": "leader", "node2": "unreachable"}})
+    assert "the disk of node2 is full\n" in screen
 
 
 def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:

@@ -67,8 +67,8 @@ def test_dropped_tables(scene):
             result = "reported" if report else "exact"
         except ClusterError as error:
             report, result = error.problem, "refused"
-        if not report:
-            now = schema(scene)
+        if result != "refused":
+            now = definition if report else schema(scene)
             changed = rows(scene, f"xmin::text::int8 > {xid}") - contents
             if differences := (definition - now) + (now - definition) + changed:
                 report, result = "\n    ".join(differences), "wrong"

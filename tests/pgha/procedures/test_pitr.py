@@ -284,3 +284,10 @@ def test_earlier_restores_are_found_in_a_history() -> None:
     history += "2\t0/5000000\tbefore 2026-03-01 14:29:07.5+00\n"
     assert restores(history, parse_lsn("0/4000000")) == ["before 2026-03-01 14:29:07.5+00"]
     assert restores(history, parse_lsn("0/6000000")) == []
+
+
+@pytest.mark.parametrize(("primary", "timeline", "strays"), [(3, 3, [4]), (4, 4, []), (5, 4, [])])
+def test_a_restore_follows_the_timeline_of_the_primary(primary, timeline, strays):
+    archive = ARCHIVE.of_primary(primary)
+    path = find_path(Target("latest"), [backup("old", 1, 2, 100)], archive, 200)
+    assert (path.timeline, archive.strays) == (timeline, strays)

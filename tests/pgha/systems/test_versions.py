@@ -60,3 +60,16 @@ def test_unlisted_releases_are_not_supported() -> None:
     system = Platform("debian", "questing", 18).system
     assert (system.name, system.support) == ("Debian or Ubuntu questing", "not supported")
     assert next(iter(RELEASES.values())).support == "tested"
+
+
+@pytest.mark.parametrize(
+    ("release", "version", "names"),
+    [
+        ("9", 18, {"python3.12", "pgaudit_18", "postgis36_18"}),
+        ("8", 15, {"python3.12", "pgaudit17_15"}),
+        ("10", 19, {"python3", "postgis37_19"}),
+    ],
+)
+def test_packages_whose_names_depend_on_a_version(release, version, names):
+    platform = Platform("el", release, version)
+    assert names <= {*platform.packages(frozenset(["pgbackrest"]), False, ["pgaudit", "postgis"])}
