@@ -31,6 +31,7 @@ def scene():
         patches.setattr(sessions, "start", start)
         patches.setattr(rows, "restored", own.restored)
         patches.setattr("operations.util.screen.terminal", StringIO)
+        patches.setattr(rows, "tell", own.warnings.append)
         patches.setattr(rows, "_show", rows._write_keys)
         patches.setattr("operations.procedures.psql.gevent", Mock(spawn=threads.apply_async))
         yield own

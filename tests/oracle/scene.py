@@ -22,7 +22,7 @@ class Scene:
 
     def __init__(self, server):
         self.server, self._segment, self._stamps = server, "", count()
-        self.after = "after"
+        self.after, self.warnings = "after", list[str]()
 
     def sql(self, script, database="live"):
         return self.server.sql(script, database=database)
@@ -70,6 +70,7 @@ class Scene:
     def lost_rows(self, *names):
         """Put rows back, and return their states by table and key."""
         file = self.server.home / "keys.csv"
+        self.warnings.clear()
         with self.database("live") as live:
             rows.undo(cast(Any, None), live, Target("before", "", lsn=1), names, True, file)
         lines = csv.DictReader(file.read_text().splitlines())

@@ -99,7 +99,8 @@ def test_truncated_tables(scene):
         except ClusterError as error:
             report, result = error.problem, "refused"
         if not report and (differences := rows(scene, is_changed) - contents):
-            report, result = str(differences), "wrong"
+            report, result = " ".join([*scene.warnings, *differences]), "wrong"
+            result = "reported" if "may have changed" in report else result
         if report:
             print(f"{result}: {name}: {report}", flush=True)
             scene.copy("regression", "live")
