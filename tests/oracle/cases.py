@@ -12,11 +12,11 @@ PARENTS = {"orders": "customers", "items": "orders"}
 ROWS = 8
 ON_DELETE, ON_UPDATE = ("CASCADE", "SET NULL", "NO ACTION"), ("CASCADE", "CASCADE", "NO ACTION")
 BUSY_TABLE = [
-    "CREATE TABLE events AS SELECT generate_series(1, 9000) id",
+    "CREATE TABLE events AS SELECT generate_series(1, 22000) id",
     "CREATE INDEX ON events (id)",
 ]
-JOB = """DO $$BEGIN FOR n IN 1..600 LOOP
-    DELETE FROM events WHERE id >= 12 * n AND id < 12 * (n + 1); COMMIT; END LOOP; END$$;"""
+JOB = """DO $$BEGIN FOR n IN 1..520 LOOP
+    DELETE FROM events WHERE id >= 40 * n AND id < 40 * (n + 1); COMMIT; END LOOP; END$$;"""
 
 
 class Case(NamedTuple):
@@ -46,7 +46,7 @@ def draw(seed: int, number: int) -> Case:
     used = random.choices([*victims, *victims, *TABLES], k=random.choice((0, 6, 12, 18)))
     later = [_work(random, table, step) for step, table in enumerate(used)]
     named = random.choice(([*TABLES], sorted({*victims}), [random.choice(TABLES)]))
-    is_whole, is_busy = random.random() < 0.2, random.random() < 0.15
+    is_whole, is_busy = random.random() < 0.2, random.random() < 0.1
     if is_whole and random.random() < 0.7:
         has_part = f"{victims[0]}_low" in str(setup) and random.random() < 0.6
         named = [victims[0] + "_low" * has_part]
