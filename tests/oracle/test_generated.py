@@ -141,7 +141,9 @@ def test_generated_accidents(scene, first):
         if isinstance(report, ClusterError):
             problems.append(report.problem)
         elif case.is_whole:
-            kept = next((rows for s, rows in times[-1].items() if s.endswith(f"_{schema}")), {})
+            kept: Any = next(
+                (rows for s, rows in times[-1].items() if s.endswith(f"_{schema}")), {}
+            )
             problems += wrong_tables(case, before, later, live, kept)
             lost = (line.split("|")[1] for line in old - new if line.startswith(f"{schema}|"))
             problems += [f"{name} is lost, and not listed" for name in lost if name not in report]
