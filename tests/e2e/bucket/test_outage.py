@@ -28,7 +28,7 @@ def cluster():
     SHOP.begin(MINIO)
     SHOP.set("postgresql_min_free_mib = 100")
     SHOP.set("postgresql_parameters |= {'archive_timeout': '60s', 'max_wal_size': '512MB'}")
-    assert "too small for a restore test" in SHOP.run("pgha deploy --preview")
+    assert "too small for a restore test" in SHOP.run("pgha plan")
     SHOP.set("pgbackrest_restore_test_path = '/srv/restore-test'")
     SHOP.set("postgresql_parameters['max_wal_size'] = '256MB'")
     assert "too small" not in SHOP.run("pgha deploy -y")
