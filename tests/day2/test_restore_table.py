@@ -16,7 +16,7 @@ def test_dumps_the_tables_of_a_copy_at_the_target(secrets_file: Path) -> None:
     run = restore("-y", "-vvv", secrets=secrets_file, target=TARGET, tables="orders,items")
     assert run.code == 0, run.stderr
     assert "pgha-restore-test dump /data/pgha-restore-test/dumps/app-" in run.output
-    assert "recovery_target_timeline = '\"'\"'latest'\"'\"'" in run.output
+    assert "recovery_target_timeline = '\"'\"'current'\"'\"'" in run.output
     assert "recovery_target_time='\"'\"'2026-03-01 11:00:00.000000+00'\"'\"'" in run.output
     assert "104857600 20260301-010000F" in run.output
     assert "Restore of orders, items in app to 2026-03-01 11:00:00+00:00 is done" in run.output

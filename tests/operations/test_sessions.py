@@ -33,7 +33,9 @@ def test_without_such_a_host_the_error_names_those_that_are_down(monkeypatch) ->
 def test_the_password_for_sudo_is_in_no_command_line(monkeypatch) -> None:
     monkeypatch.setenv(connection.SUDO_PASSWORD, "s3cret")
     monkeypatch.setattr(connection, "sudo_password", lambda _: "s3cret")
-    monkeypatch.setattr(sessions, "_ssh", lambda _, line: ["sh", "-c", 'echo "$0"; cat', line])
+    monkeypatch.setattr(
+        sessions, "_ssh", lambda _, line: ["sh", "-c", 'printf "%s\n" "$0"; cat', line]
+    )
     process = sessions.start("node1", ["psql"], stdout=subprocess.PIPE)
     command, stdin = process.communicate(b"SELECT")[0].split(b"\n", 1)
     assert (b"s3cret" in command, stdin) == (False, b"s3cret\nSELECT")

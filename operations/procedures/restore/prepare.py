@@ -131,11 +131,8 @@ def new_plan(
     path = find_path(recovery_target, backups["backups"], archive, backups["now"])
     _refuse_earlier_database(cluster, source, backups)
     is_other = _is_other_database(cluster, backups["system"], hosts)
-    notes = [
-        *_check_main_repository(cluster, source, is_other),
-        *abandoned(recovery_target, path, archive),
-        *ignored(archive),
-    ]
+    notes = _check_main_repository(cluster, source, is_other)
+    notes += [*abandoned(recovery_target, path, archive), *ignored(archive)]
     path = skip_tablespaces(path, read_tablespaces(source, path))
     needed_mib = _require_space(cluster, path, hosts)
     directories = [d for progress in hosts.values() for d in progress["directories"].values()]
