@@ -4,6 +4,7 @@ If commits do not wait for replicas, Patroni does not call it, and it only repor
 """
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -109,7 +110,9 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
     script = files.render("patroni/pgha-pre-promote.j2", program=PROGRAM, site_guard=site_guard)
     outage = files.render(
         "pgbackrest/pgha-archive-outage.j2", data_dir=node.cluster.postgresql.data_dir,
-        push=ARCHIVE_PUSH, socket_dir=SOCKET_DIR, suspended=SUSPENDED_TIMEOUT, **node.server,
+        push=ARCHIVE_PUSH, socket_dir=SOCKET_DIR, suspended=SUSPENDED_TIMEOUT,
+        bin=re.sub(r"\d+", "$(cat PG_VERSION)", node.platform.postgresql_bin),  # for upgrades
+        port=node.cluster.postgresql.port,
     )  # fmt: skip
     return [
         File(ARCHIVE_OUTAGE, outage, mode="755"),

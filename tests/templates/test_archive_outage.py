@@ -12,6 +12,7 @@ RESERVE, STATUS = "pg_wal/pgsql_tmp.pgha-reserve", f"pg_wal/archive_status/{1:02
 PROGRAMS = {
     "df": "echo 4000 $FREE", "fallocate": "echo $2 >$3", "psql": 'echo "$5" >>statements',
     "push": "test -e is-back", "pgrep": "test -e rewinds",
+    "pg_controldata": f"echo REDO WAL file: {3:024}",
 }  # fmt: skip
 
 
@@ -25,11 +26,11 @@ def run(tmp_path, monkeypatch):
         (tmp_path / name).chmod(0o755)
     script = files.render(
         "pgbackrest/pgha-archive-outage.j2", data_dir=tmp_path, socket_dir=tmp_path, push="push",
-        psql="psql", port=1, suspended="999d",
+        bin=tmp_path, port=1, suspended="999d",
     )  # fmt: skip
 
     def once(seconds, *present, free=2000, altered=""):
-        for name in ("statements", "PG_VERSION", f"{STATUS}.ready", *present):
+        for name in ("statements", "PG_VERSION", f"pg_wal/{1:024}", f"{STATUS}.ready", *present):
             (tmp_path / name).write_text("")
         (tmp_path / "postgresql.auto.conf").write_text(altered and f"archive_timeout = '{altered}'")
         os.utime(f"{STATUS}.ready", (time.time() - seconds,) * 2)
@@ -72,3 +73,12 @@ def test_a_full_disk_gets_the_reserve_only_when_the_repository_is_back(run, tmp_
     assert (run(30, "is-back", "rewinds", free=9), state()) == ("", [True, False])
     (tmp_path / "rewinds").unlink()
     assert (run(30, free=9), state()) == ("CHECKPOINT", [False, True])
+
+
+def test_the_reserve_outlasts_a_crash_recovery_that_deletes_the_status_of_segments(run, tmp_path):
+    for number in (2, 3):
+        (tmp_path / f"pg_wal/{number:024}").touch()
+        os.utime(f"pg_wal/{number:024}", (1, 1))
+    run(0, RESERVE, free=9)
+    waiting = sorted(int(path.stem) for path in tmp_path.rglob("*.ready"))
+    assert (waiting, (tmp_path / RESERVE).exists()) == ([1, 2], True)

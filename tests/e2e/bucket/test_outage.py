@@ -15,6 +15,7 @@ from tests.e2e.support.stores import LIMITED_USER, MINIO
 pytestmark = pytest.mark.long
 NODES = ["node1", "node2", "node3"]
 SHOP = BucketCluster("shop", NODES)
+DOWN_SECONDS = 60  # without any write; each member has tried to take over by then
 RESERVE = "/data/pgdata/pg_wal/pgsql_tmp.pgha-reserve"
 
 
@@ -61,9 +62,10 @@ def test_full_disks_lose_no_acknowledged_row():
 
     def are_full():
         for node in NODES:
-            if write(node, text := f"note {time.time()}"):
+            if write(node, text := f"{time.time():.3f}"):
                 acknowledged[text] = node
-        return max(map(free_mib, NODES)) < 17
+        idle = time.time() - float(max(acknowledged, default=time.time()))
+        return idle > DOWN_SECONDS and max(map(free_mib, NODES)) < 17
 
     with MINIO.away():
         SHOP.note("the outage begins")
