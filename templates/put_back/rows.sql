@@ -147,7 +147,10 @@ BEGIN
         format($sql$
             UPDATE %s l SET pgha_state = coalesce(
                 (SELECT CASE WHEN ROW(%s)::text = ROW(%s)::text THEN 'the same as before'
-                    WHEN t.xmin = l.pgha_version OR pg_temp.digest(ROW(%2$s)::text) = l.pgha_digest THEN 'changed'
+                    WHEN t.xmin = l.pgha_version THEN 'changed'
+                    WHEN l.pgha_digest IS NOT NULL AND l.pgha_digest = pg_temp.digest(ROW(%2$s)::text)
+                        -- VACUUM FULL and CLUSTER keep the versions, which also show a change to the same value.
+                        AND NOT EXISTS (SELECT FROM %1$s l JOIN %4$s t ON %5$s WHERE t.xmin = l.pgha_version) THEN 'changed'
                     WHEN l.pgha_version IS NULL THEN 'deleted, inserted again later: stays'
                     ELSE 'changed again later: stays' END FROM %4$s t WHERE %s),
                 CASE WHEN pgha_version IS NULL THEN 'deleted' ELSE 'changed, deleted later: stays deleted' END)

@@ -38,14 +38,18 @@ def test_a_temporal_primary_key(scene):
     ]
 
 
-def test_rows_return_after_a_rewrite_unless_they_have_changed(scene):
+@pytest.mark.parametrize(
+    ("rewrite", "value"),
+    [("ALTER TABLE t ALTER n TYPE bigint, ADD note text", "9"), ("VACUUM FULL t", "0")],
+)
+def test_rows_return_after_a_rewrite_unless_they_have_changed(scene, rewrite, value):
     scene.happen(
         "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1), (2, 2)",
         "UPDATE t SET n = 0",
-        "UPDATE t SET n = 9 WHERE id = 2; ALTER TABLE t ALTER n TYPE bigint, ADD note text",
+        f"UPDATE t SET n = {value} WHERE id = 2; {rewrite}",
     )
     scene.lost_rows("t")
-    assert scene.sql("SELECT n FROM t ORDER BY id").split() == ["1", "9"]
+    assert scene.sql("SELECT n FROM t ORDER BY id").split() == ["1", value]
 
 
 @pytest.mark.parametrize("undo", ["lost_rows", "put_back"])

@@ -3,7 +3,7 @@
 Two copies differ by exactly that transaction: one from before its commit, and one from after it. A
 row's version is the transaction that wrote it (xmin), which all copies share with the primary. So a
 live row with another version than after the accident was changed later, even to the same value.
-If the table was rewritten since, its values count instead.
+If a rewrite has given all rows new versions, their values count instead.
 """
 
 import csv
