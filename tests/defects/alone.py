@@ -316,6 +316,7 @@ def note_pulse(store, pulses, defect):
 
 
 def run(defect):
+    os.dup2(2, 1)  # the service's programs inherit stdout, which is for the results
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         member, log = Member(Path(folder)), StringIO()
         try:
