@@ -71,7 +71,7 @@ def of(
     lacking = {(each["class"], each["id"]) for each in missing(live, [*described.values()])}
     plan = contents.plan(entries, own, dependents, lacking)
     before, after, *rest = _statements(copy, plan)
-    # EXECUTE runs these, which has no commands of psql.
+    # These run through EXECUTE, which does not accept psql's commands.
     statements = (re.sub(r"(?m)^\\(un)?restrict \w+$", "", text) for text in rest)
     needed = [described[entry.object] for entry in plan.required if entry.object in described]
     links, attempts = [], []
