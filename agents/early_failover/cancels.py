@@ -102,7 +102,9 @@ class Guard:
         before, self._acknowledged = self._acknowledged, _look_at(senders if int(needed) else [])
         if seconds < STALL_SECONDS or not int(needed):
             return False
-        receiving = [p for p, now in self._acknowledged.items() if not now or now != before.get(p)]
+        # On an overloaded host, even the first look is late. A second could be too late.
+        peers = self._acknowledged.items()
+        receiving = [peer for peer, now in peers if not now or now != before.get(peer, now)]
         if len(receiving) < int(needed) or seconds >= FROZEN_SECONDS:
             return True
         if seconds >= 2 * STALL_SECONDS:

@@ -10,6 +10,7 @@ from select import select
 from threading import Event
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -565,3 +566,13 @@ def test_a_delayed_replica_lifts_its_fence_without_streaming():
     member = Member("node3", frozenset({NODE1, NODE2}), fence=frozenset({NODE2}))
     delayed = after(keys(), {"members/node3": json.dumps({"tags": {"nostream": True}})})
     assert [gate.next_step(each, member) for each in (keys(), delayed)] == [Step.WAIT, Step.LIFT]
+
+
+def test_a_late_first_look_at_replicas_that_acknowledge_nothing_closes_the_port(monkeypatch):
+    """On an overloaded host, a cancel request can arrive before the second look."""
+    guard = cancels.Guard(Mock(), Mock())
+    monkeypatch.setattr(guard, "_psql", Mock())
+    monkeypatch.setattr(guard, "_query", Mock(side_effect=["7", "1 replica"] * 2))
+    monkeypatch.setattr(cancels.Stall, "seconds", lambda *_: 0.5)
+    monkeypatch.setattr(cancels, "_look_at", Mock(side_effect=[{"replica": "8"}, {"replica": "9"}]))
+    assert [guard._is_stalled(), guard._is_stalled()] == [True, False]
