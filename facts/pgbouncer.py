@@ -1,5 +1,6 @@
-"""What the last deploy has configured for PgBouncer."""
+"""PgBouncer: its configuration, its pools and its log."""
 
+import csv
 import re
 
 from pyinfra.api import StringCommand
@@ -7,6 +8,7 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.as_owner import AS_OWNER
+from facts.postgresql import Query
 from pgha.postgres.pools import CONFIG
 
 
@@ -24,3 +26,43 @@ class PoolLimit(Fact[int]):
     @override
     def process(self, output: list[str]) -> int:
         return max(map(int, re.findall(r"connections=(\d+)", " ".join(output))), default=0)
+
+
+class PoolAction(Fact[bool | None]):
+    """Run a command without a lasting effect; return its success, or None without PgBouncer."""
+
+    @override
+    def command(self, action: str) -> StringCommand:
+        return StringCommand(
+            "cd / && test -e /run/pgbouncer && systemctl -q is-active pgbouncer || exit 0;"
+            f" ({action}) 2>&1; echo $?"
+        )
+
+    @override
+    def process(self, output: list[str]) -> bool:
+        return output[-1] == "0"
+
+
+class PoolerRows(Fact[list[dict[str, str]] | None]):
+    """Return a table of PgBouncer's console, or None if it does not answer."""
+
+    @override
+    def command(self, console: str, table: str) -> StringCommand:
+        options = f"--csv -P tuples_only=off -c 'SHOW {table}'"
+        return StringCommand(f"cd / && timeout 5 {console} {options} 2>/dev/null || true")
+
+    @override
+    def process(self, output: list[str]) -> list[dict[str, str]]:
+        return [*csv.DictReader(output)]
+
+
+class Backends(Query[dict[str, str] | None]):
+    """Return the role of each process of a member, by its ID."""
+
+    query = "SELECT json_object_agg(pid, usename) FROM pg_stat_activity"
+
+
+class Checkpoint(Query[bool | None]):
+    """Write a checkpoint, so that the one at shutdown is short."""
+
+    query = "SET statement_timeout = '2min'; CHECKPOINT; SELECT 'true'"

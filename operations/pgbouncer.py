@@ -118,7 +118,6 @@ def configure(node: Node) -> Commands:
         "drain_seconds": DRAIN_SECONDS,
         "pause_seconds": PAUSE_SECONDS,
         "resume_seconds": RESUME_SECONDS,
-        "paused": pools.paused_databases(node.cluster),
         "connection_limit": pools.connection_limit(node.cluster),
         "database_limits": pools.database_limits(node.cluster),
         "role_limits": pools.role_limits(node.cluster, node.host) if has_role_limits else {},

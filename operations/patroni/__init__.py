@@ -3,7 +3,7 @@
 Nothing here restarts a running member with systemctl: that could cause a failover.
 """
 
-from operations import findings, pgbouncer, postgresql, record, run
+from operations import findings, pgbouncer, pools, postgresql, record, run
 from operations.patroni import (
     dynamic_config,
     early_failover,
@@ -48,6 +48,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     if is_first and node.cluster.preferred_members:
         zone.move_primary(node=node)
     databases.apply(node=node, secrets=secrets)
+    if is_first:
+        pools.renew(node=node)
     record.save_objects(node=node)
     findings.install(node=node)
     failover_slots.wait_copied(node=node)

@@ -14,10 +14,11 @@ from pyinfra.api import QuoteString, StringCommand
 
 from agents.site_guard.protocol import KEY, Site
 from facts.patroni import Applied, AppliedConfiguration, PatroniConfig, PatroniStatus
+from facts.pgbouncer import Checkpoint
 from facts.postgresql import AlteredParameters
 from facts.services import LastError
 from facts.together import Request
-from operations import Commands, operation, run
+from operations import Commands, operation, pools, run
 from operations.patroni import failover_slots
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT, UNIT, wait_for_member
 from operations.util.errors import refuse_or_skip
@@ -63,6 +64,7 @@ def reconcile(node: Node) -> Commands:
     yield patronictl(
         node.platform, "edit-config --quiet --force --apply -", _stdin=json.dumps(change.patch)
     )
+    pools.changes().add("parameters")
 
 
 @operation("Wait until this member applies the configuration")
@@ -158,14 +160,24 @@ def restart_pending(node: Node) -> Commands:
             candidate = switchover_candidate(_with_slots(node, members)).name
             progress = f"switching over from {member.name} to {candidate}"
             command = switchover_command(node, member.name, candidate)
-        if state.is_executing:  # the plan of a preview lists the restarts
-            say(progress)
-        yield command
-        wait_all_healthy(node.cluster)
+        yield from stopping(node, member, progress, command)
     for text in altered:
         say(f"not restarting PostgreSQL for a parameter that ALTER SYSTEM has set: {text}")
     if not restarted:
         host.noop("nothing to restart")
+
+
+def stopping(node: Node, member: PatroniMember, progress: str, command: StringCommand) -> Commands:
+    """Run a command that stops a member, without an error for pooled clients; wait for its return."""
+    if not state.is_executing:  # the plan of a preview lists the restarts
+        yield command
+        return
+    say(progress)
+    if member.is_leader:
+        read_if_up(Checkpoint, member.name, fresh=True, **node.server)
+    with pools.away_from(node, member):
+        yield command
+        wait_all_healthy(node.cluster)
 
 
 def due_restarts(

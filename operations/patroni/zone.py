@@ -10,11 +10,10 @@ from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import (
     look_at_members,
     read_members,
+    stopping,
     switchover_command,
-    wait_all_healthy,
 )
 from operations.patroni.members import LOOK_HINT
-from operations.util.screen import say
 from operations.util.wait import wait_until
 from pgha.cluster import Node
 from pgha.safety import leader, plan_switchover
@@ -49,6 +48,5 @@ def move_primary(node: Node) -> Commands:
         look=lambda: look_at_members(cluster),
     )  # fmt: skip
     old, new = plan_switchover(read_members(cluster) or [], candidate(), cluster.verify.max_lag_mib)
-    say(f"switching over from {old.name} to {new.name}")
-    yield switchover_command(node, old.name, new.name)
-    wait_all_healthy(cluster)
+    progress = f"switching over from {old.name} to {new.name}"
+    yield from stopping(node, old, progress, switchover_command(node, old.name, new.name))

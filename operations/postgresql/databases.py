@@ -7,7 +7,7 @@ from pyinfra import host
 from pyinfra import state as pyinfra_state
 
 from facts.databases import ServerObjects, StatementError
-from operations import Commands, operation, postgresql, record, run
+from operations import Commands, operation, pools, postgresql, record, run
 from operations.util.errors import refuse_or_skip
 from operations.util.reading import read
 from operations.util.run_state import per_run
@@ -76,6 +76,8 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
     if any(c.sql.startswith(SCRIPTS) and c.database in state["databases"] for c in changes):
         say(session.warning("the script of an extension"))
     yield postgresql.sql(node, _script(changes))
+    pools.log_in(node, databases.new_passwords(state, passwords))
+    pools.changes().add("roles and databases")
     changed_slots().update(dict.fromkeys(differing.new, True))
     changed_slots().update(dict.fromkeys(differing.dropped, False))
 

@@ -1,8 +1,12 @@
 """Restart PostgreSQL on one member, or re-create its data."""
 
+import sys
+from contextlib import nullcontext
 from typing import NoReturn
 
-from operations import preflight, sessions
+from facts.pgbouncer import Checkpoint
+from operations import pools, preflight, sessions
+from operations.util.reading import read
 from operations.util.screen import confirm, warn
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
@@ -11,7 +15,7 @@ from pgha.safety import leader, promotable, without_copy
 
 def restart(cluster: Cluster, name: str) -> NoReturn:
     sessions.require_host(cluster, name, "postgres")
-    sessions.member(name)
+    node = sessions.member(name)
     members = preflight.survey().members
     # Without a primary, no replica can stream.
     usual = ("running", "unreachable", "streaming" if leader(members) else "in archive recovery")
@@ -22,10 +26,17 @@ def restart(cluster: Cluster, name: str) -> NoReturn:
                 "Repair that member first: see `pgha check`.",
             )
     if any(member.name == name and member.is_leader for member in members):
-        confirm(f"{name} is the primary: writes stop, and sessions end")
+        confirm(f"{name} is the primary: writes wait, and sessions without a pool end")
     else:
         _check_replica(cluster, name)
-    sessions.execute(name, ["patronictl", "restart", cluster.general.name, name, "--force"])
+    member = next(each for each in members if each.name == name)
+    if member.is_leader:
+        read(Checkpoint, name, fresh=True, **node.server)
+    with pools.away_from(node, member) if member.is_healthy else nullcontext():
+        words = ["patronictl", "restart", cluster.general.name, name, "--force"]
+        process = sessions.start(name, words)
+        process.communicate()
+    sys.exit(process.returncode)
 
 
 def reinit(cluster: Cluster, name: str) -> NoReturn:

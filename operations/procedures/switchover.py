@@ -1,10 +1,6 @@
 """A planned switchover: all running members are healthy before it starts, and before it ends.
 
-PgBouncer pauses the sessions of the pooled port meanwhile, so that their clients see no error. They
-cannot stay paused if this run is interrupted: on each HAProxy host, the pause is a service of its
-own (pgha-pause-pools). It waits up to 10 seconds for open transactions, pauses the pools until it
-finds another primary, and resumes them after 30 seconds in any case. So clients wait for at most 40
-seconds, without any help from this run.
+PgBouncer pauses the sessions of the pooled port meanwhile, so that their clients see no error.
 """
 
 import json
@@ -17,14 +13,13 @@ from pyinfra.api import StringCommand
 from agents.common.keys import SWITCHOVER
 from agents.site_guard.protocol import Site
 from facts.etcd import EtcdValue
-from facts.files import FilesAndUnits
 from facts.patroni import PatroniConfig
 from facts.postgresql import MissingLibraries
-from operations import Commands, haproxy, operation, postgresql, preflight, run
+from operations import Commands, haproxy, operation, pools, postgresql, preflight, run
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
 from operations.patroni.members import LOOK_HINT
-from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT
+from operations.pgbouncer import DRAIN_SECONDS
 from operations.postgresql import unlogged
 from operations.util.errors import report_errors
 from operations.util.reading import read, read_if_up
@@ -47,29 +42,21 @@ ANSWER_SECONDS = 60
 # The old primary writes a shutdown checkpoint, most of which `prepare` has already done.
 HEALTHY_SECONDS = 300.0
 CHECKPOINT_SECONDS = 120
-# The pools resume within a second of the switchover. If they have not after five seconds, stopping
-# the service resumes them.
-RESUME = (
-    f"for i in $(seq 50); do systemctl -q is-active {PAUSE_UNIT} || exit 0; sleep 0.1; done;"
-    f" systemctl stop {PAUSE_UNIT}"
-)
 
 
 @dataclass
 class Request:
     """What `switch_over` has done, for `wait_healthy`. Both run on the first database host only.
 
-    + old, new: the primary and the candidate, "" if no switchover was requested
+    + old, new: the primary and the candidate
     + is_named: the user has chosen the candidate
     + at: when it was requested (monotonic)
-    + refusal: why it was not
     """
 
     old: str = ""
     new: str = ""
     is_named: bool = False
     at: float = 0.0
-    refusal: ClusterError | None = None
 
 
 _request = per_run(Request)
@@ -93,15 +80,9 @@ def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
     run.barrier("prepare")
     if run.is_member(node):
         prepare(node=node, candidate=candidate)
-    run.barrier("pause the pools")
-    if node.is_haproxy:
-        pause_pools(node=node)
     run.barrier("switch over")
     if node.is_postgres:
         switch_over(node=node, secrets=secrets, candidate=candidate)
-    run.barrier("resume the pools")
-    if node.is_haproxy:
-        resume_pools()
     run.barrier("check the cluster")
     if node.is_postgres:
         wait_healthy(node=node)
@@ -141,19 +122,9 @@ def prepare(node: Node, candidate: str | None) -> Commands:
     ])  # fmt: skip
 
 
-@operation("Pause pooled sessions")
-def pause_pools(node: Node) -> Commands:
-    """Pause this host's pooled sessions as soon as their transactions have ended."""
-    if _follows(node.cluster):
-        host.noop("the primary is at the other site, and stays there")
-        return
-    # A failure is no reason to stop: `switch_over` finds out, and then does nothing.
-    yield StringCommand(f"systemctl start {PAUSE_UNIT} || true")
-
-
 @operation("Switch over")
 def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands:
-    """Request the switchover on the first database host, unless a pool could not be paused.
+    """Request the switchover on the first database host, while the pools are paused.
 
     + candidate: the new primary; None for the replica with the least lag
     """
@@ -161,21 +132,17 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
     if not _is_first(cluster):
         host.noop("done by another host")
         return
-    if not _follows(cluster) and (unpaused := unpaused_proxies(cluster)):
-        host.noop(f"not switching over: the pools on {', '.join(unpaused)} are not paused")
-        return
-    try:
-        old, new = _plan(node, candidate)
-    except ClusterError as error:
-        # Failing here would end the run with paused pools. `wait_healthy` fails, after they have
-        # resumed.
-        _request().refusal = error
-        host.noop("not switching over: the cluster is no longer ready")
-        return
-    say(f"switching over from {old.name} to {new.name}")
-    request = _request()
-    request.old, request.new = old.name, new.name
-    request.is_named, request.at = bool(candidate), time.monotonic()
+    old, new = _plan(node, candidate)
+    with pools.away_from(node, old, DRAIN_SECONDS, must_pause=True):
+        say(f"switching over from {old.name} to {new.name}")
+        request = _request()
+        request.old, request.new = old.name, new.name
+        request.is_named, request.at = bool(candidate), time.monotonic()
+        yield _command(node, secrets, old, new)
+
+
+def _command(node: Node, secrets: Secrets, old: PatroniMember, new: PatroniMember) -> StringCommand:
+    cluster = node.cluster
     identity = ServiceIdentity("postgres", node.name)
     # Not patronictl: it takes a second to start, while clients wait.
     options = {
@@ -186,18 +153,12 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
         "cert": identity.certificate,
         "key": identity.key,
     }
-    yield StringCommand(
+    return StringCommand(
         # A frozen Patroni never answers. `wait_healthy` finds out whether the switchover worked.
         "curl --silent --show-error --fail --noproxy '*' --output /dev/null"
         f" --max-time {ANSWER_SECONDS} --config - || true",
         _stdin="".join(f"{name} = {json.dumps(value)}\n" for name, value in options.items()),
     )
-
-
-@operation("Resume pooled sessions")
-def resume_pools() -> Commands:
-    """Make sure that this host's pooled sessions have resumed."""
-    yield StringCommand(RESUME)
 
 
 @operation("Wait until all members are healthy")
@@ -211,14 +172,6 @@ def wait_healthy(node: Node) -> None:
         host.noop("done by another host")
         return
     request = _request()
-    if request.refusal:
-        raise request.refusal
-    if not request.new:
-        raise ClusterError(
-            "did not switch over, because the pools of an HAProxy host could not be paused",
-            f"No transaction may stay open for more than {DRAIN_SECONDS} s. Look at"
-            " `journalctl -u pgha-pause-pools` there, and at pg_stat_activity.",
-        )
     primary = _wait_for_outcome(cluster, request)
     if primary == request.old:
         raise ClusterError(
@@ -306,18 +259,3 @@ def _plan(node: Node, candidate: str | None) -> tuple[PatroniMember, PatroniMemb
             'See "Replicate changes to other systems" in docs/cdc.md.',
         )
     return old, new
-
-
-def unpaused_proxies(cluster: Cluster) -> list[str]:
-    """Return the HAProxy hosts of this run whose pools are not paused, or may not be."""
-    active = run.active_hosts()
-    units = {
-        proxy.name: read(FilesAndUnits, proxy.name, fresh=True, paths=[], units=[PAUSE_UNIT])
-        for proxy in cluster.haproxy_hosts
-        if proxy.name in active
-    }
-    return [
-        name
-        for name, current in units.items()
-        if current is None or current["units"][PAUSE_UNIT]["active"] != "active"
-    ]

@@ -61,13 +61,23 @@ def changes(
         # First, while every object still exists.
         *privileges.revoke(wanted, applied, [*state["grants"], *state["partial"]]),
         *_drop_databases(wanted, state),
-        *_roles(wanted, applied, state, passwords),
+        *_roles(wanted, applied, state, new_passwords(state, passwords)),
         *_databases(wanted, applied, state),
         *privileges.grant(wanted, existing, state["filled"]),
         *_drop_roles(wanted, state),
         *installed_extensions.own(state),
     ]
     return [statement for statement in statements if statement.database not in closed]
+
+
+def new_passwords(state: ServerState, passwords: Mapping[str, str]) -> dict[str, str]:
+    """Return the passwords that their roles do not have yet."""
+    stored = {name: (role["scram"], role["sha256"]) for name, role in state["roles"].items()}
+    return {
+        name: password
+        for name, password in passwords.items()
+        if name not in stored or not is_verifier_of(password, *stored[name])
+    }
 
 
 def reversible_changes(wanted: Objects, applied: Objects, state: ServerState) -> list[Statement]:
@@ -135,9 +145,7 @@ def _roles(
         limit = _limit(role, applied.roles.get(name), current)
         if limit is not None:
             options.append(f"CONNECTION LIMIT {limit}")
-        if name in passwords and not (
-            current and is_verifier_of(passwords[name], current["scram"], current["sha256"])
-        ):
+        if name in passwords:
             options.append(f"PASSWORD '{verifier(passwords[name])}'")
         if options or current is None:
             yield Statement(

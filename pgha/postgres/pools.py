@@ -68,16 +68,6 @@ def connection_limit(cluster: Cluster) -> int:
     return max(int(usable / shares), 1)
 
 
-def paused_databases(cluster: Cluster) -> list[str]:
-    """Return the databases whose pooled clients wait during a switchover.
-
-    In session mode, PgBouncer would wait until its clients have disconnected.
-    """
-    databases = cluster.databases.items()
-    names = [name for name, each in databases if each.pool_mode == "transaction" and fits(name)]
-    return ["postgres", *names]  # new clients wait, too: PgBouncer looks up their roles there
-
-
 def tracked_parameters(cluster: Cluster) -> str:
     """Return the parameters that each client keeps, as far as PostgreSQL reports them."""
     names = "IntervalStyle, default_transaction_read_only"

@@ -16,9 +16,7 @@ Script = Callable[..., Run]
 MEMBERS, ALL = "node1 node2 node3", "haproxy node1 node2 node3 pgbackrest"
 SWITCHOVER = (
     f"Require a healthy cluster and write a checkpoint: {MEMBERS}",
-    "Pause pooled sessions: haproxy",
     "Switch over: node1",
-    "Resume pooled sessions: haproxy",
 )
 
 
@@ -91,9 +89,7 @@ def test_the_primary_hands_over_before_its_reboot(script: Script) -> None:
     assert_steps(
         script("day2/reboot.py", reboot_host="@fake/node2"),
         *SWITCHOVER,
-        "Move pooled reads to other members: haproxy",
         "Reboot: node2",
-        "Route reads to all replicas again: haproxy",
     )
 
 
@@ -118,9 +114,7 @@ def test_a_major_upgrade_leaves_one_member_as_the_way_back(script: Script) -> No
         f"Install packages: {ALL}",
         "Start the upgrade on the replicas: node1 node3",
         "Start the upgrade on the primary: node2",
-        "Pause pooled sessions: haproxy",
         "Upgrade the primary: node2",
-        "Resume pooled sessions: haproxy",
         "Configure Patroni: node1 node2",
         "Create the stanza and the first backup: pgbackrest",
         "Remove the files of the upgrade: node1 node2",

@@ -311,14 +311,13 @@ def test_pooled_reads_cannot_write_to_the_primary(cluster: None) -> None:
 
 
 def test_pooled_sessions_resume_after_a_killed_switchover(cluster: None) -> None:
-    before = bed.primary()
     process = subprocess.Popen(
         bed.command("day2/switchover.py", "-y"), cwd=bed.ROOT, text=True,
         stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
     )  # fmt: skip
     assert process.stderr is not None
     for line in process.stderr:
-        if "Starting operation: == switch over ==" in line:
+        if "switching over from" in line:
             process.send_signal(signal.SIGKILL)
             break
     process.stderr.close()
@@ -326,7 +325,6 @@ def test_pooled_sessions_resume_after_a_killed_switchover(cluster: None) -> None
     paused = "systemctl is-active pgha-pause-pools"
     assert bed.on(PROXIES[0], paused, check=False) == "active"
     bed.wait_until("writes through the pooled port", writes, deadlines.SERVICE_BACK)
-    assert bed.primary() == before
 
 
 def test_an_open_transaction_prevents_a_switchover(cluster: None) -> None:

@@ -42,10 +42,8 @@ def _take(node: Node, secrets: Secrets, step: HostStep) -> None:
     if is_here:
         updates.install(node=node, names=step.packages, needs_reboot=step.reboots)
         readiness.wait_ready(node=node)
-    wait_for_all()
-    if stops_member and node.is_haproxy:
-        draining.drain(node=node, member=step.host)
-    wait_for_all()
+    if is_here and stops_member:
+        draining.drain(node=node)
     if is_here and step.reboots:
         restarts.reboot(node=node)
     if is_here and not step.reboots:
@@ -54,6 +52,6 @@ def _take(node: Node, secrets: Secrets, step: HostStep) -> None:
         readiness.wait_ready(node=node)
     if is_here and node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)
+    if is_here and stops_member:
+        draining.undrain(node=node)
     wait_for_all()
-    if stops_member and node.is_haproxy:
-        draining.undrain(node=node, member=step.host)

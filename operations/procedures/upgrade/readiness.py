@@ -8,6 +8,7 @@ from facts.services import StartingUnits
 from facts.upgrades import OldestTransaction
 from operations import operation, run
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT
+from operations.pools import TRANSACTION_SECONDS
 from operations.util import connection
 from operations.util.reading import read_if_up
 from operations.util.wait import Seen, wait_until
@@ -16,8 +17,6 @@ from pgha.errors import ClusterError
 from pgha.safety import PatroniMember, leader, promotable
 from pgha.tasks import command, option
 from pgha.wal import format_size
-
-TRANSACTION_SECONDS = 60
 
 
 def require_ready(node: Node, action: str) -> str:

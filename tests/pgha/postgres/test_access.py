@@ -4,9 +4,7 @@ from typing import Any
 
 import pytest
 
-from operations import pgbouncer
 from pgha.postgres.access import LOOPBACK, pg_hba
-from tests.support import harness
 from tests.support.clusters import cluster_with
 from tests.support.refusals import refusal
 
@@ -67,6 +65,3 @@ def test_names_with_special_characters_need_no_quotes() -> None:
         "hostssl my-shop +Team.x 10.0.0.31/32 scram-sha-256",
         "hostssl all +Team.x 10.0.0.31/32 reject",
     ]
-    case = {"host": "haproxy", "cluster": settings, "facts": {"FilesAndUnits": {}}}
-    script = harness.run(pgbouncer.configure, case).files["/usr/local/bin/pgha-pause-pools"]
-    assert r'-c "$2 \"app\"" -c "$2 \"my-shop\""' in script

@@ -83,14 +83,8 @@ def _upgrade_members(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     if is_primary:
         members.start(node=node, secrets=secrets, plan=plan, role="primary")
     run.barrier("pg_upgrade")
-    if node.is_haproxy:
-        members.pause_pools(node=node, plan=plan)
-    wait_for_all()
     if is_primary:
         members.upgrade_primary(node=node)
-    wait_for_all()
-    if node.is_haproxy:
-        switchover.resume_pools()
     run.barrier("replicas")
     if is_replica:
         members.require_started(node=node, plan=plan, role="replicas")

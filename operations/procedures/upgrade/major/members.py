@@ -12,10 +12,8 @@ from facts.as_owner import AS_OWNER
 from facts.postgresql import OutdatedExtensions
 from facts.services import LastRun
 from facts.upgrades import MajorProgress
-from operations import Commands, operation, postgresql
+from operations import Commands, operation, pools, postgresql
 from operations.patroni import wal_directory
-from operations.pgbouncer import PAUSE_UNIT
-from operations.procedures import switchover
 from operations.procedures.upgrade.major import scripts
 from operations.util import files, units
 from operations.util.reading import read
@@ -64,21 +62,15 @@ def start(node: Node, secrets: Secrets, plan: MajorPlan, role: str) -> Commands:
         _wait(node, "pg_upgrade's checks", also_in="waiting")
 
 
-@operation("Pause pooled sessions")
-def pause_pools(node: Node, plan: MajorPlan) -> Commands:
-    if not state.is_executing or progress_of(plan.primary, node).state != "waiting":
-        host.noop("the primary does not wait for this")
-        return
-    yield StringCommand(f"systemctl start {PAUSE_UNIT} || true")
-
-
 @operation("Upgrade the primary")
 def upgrade_primary(node: Node) -> Commands:
     """Let the primary's script go on if all pools are paused, and wait until it has ended."""
     if state.is_executing and progress_of(node.name, node).state == "waiting":
-        pools = "open" if switchover.unpaused_proxies(node.cluster) else "paused"
-        yield StringCommand(f"echo {pools} >{WORK}/pools")
-    _wait(node, "pg_upgrade")
+        with pools.paused(node.cluster) as unpaused:
+            yield StringCommand(f"echo {'open' if unpaused else 'paused'} >{WORK}/pools")
+            _wait(node, "pg_upgrade")
+    else:
+        _wait(node, "pg_upgrade")
 
 
 def _wait(node: Node, what: str, also_in: str | None = None) -> None:

@@ -3,7 +3,7 @@ facts:
   PatroniConfig: {}
   PatroniStatus: {node1: leader, node2: streaming synchronous lag=9, node3: streaming synchronous}
 peers:
-  haproxy: {FilesAndUnits: {units: {pgha-pause-pools.service: running}}}
+  haproxy: {PoolAction: true, PoolerRows: []}
 commands:
 - command: curl --silent --show-error --fail --noproxy '*' --output /dev/null --max-time 60 --config - || true
   stdin: |

@@ -1,5 +1,7 @@
 arguments: {candidate: null}
-facts: {}
+facts:
+  PatroniConfig: {}
+  PatroniStatus: {node1: leader, node2: streaming synchronous lag=9, node3: streaming synchronous}
 peers:
-  haproxy: {FilesAndUnits: {units: {pgha-pause-pools.service: failed}}}
-noop: "not switching over: the pools on haproxy are not paused"
+  haproxy: {PoolAction: false}
+refuses: [could not pause the pools on haproxy]

@@ -3,8 +3,6 @@ facts:
     state: waiting
 peers:
   haproxy:
-    FilesAndUnits:
-      units:
-        pgha-pause-pools.service: stopped
+    PoolAction: false
 commands:
 - echo open >/var/lib/pgha-upgrade/pools

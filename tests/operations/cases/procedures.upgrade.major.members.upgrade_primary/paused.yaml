@@ -3,8 +3,6 @@ facts:
     state: waiting
 peers:
   haproxy:
-    FilesAndUnits:
-      units:
-        pgha-pause-pools.service: running
+    PoolAction: true
 commands:
 - echo paused >/var/lib/pgha-upgrade/pools

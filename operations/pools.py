@@ -1,0 +1,202 @@
+"""Keep the clients of the pooled port from noticing a planned change.
+
+One host's operation acts on all HAProxy hosts that answer, also on those outside of `--limit`.
+
+Nothing here outlasts a killed run. The pause is a unit on each HAProxy host, which resumes the
+pools when it finds another primary, and after 30 seconds in any case. A timer ends a drain.
+"""
+
+import shlex
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from io import StringIO
+from typing import Any, TypeVar
+
+import gevent
+from pyinfra import host
+from pyinfra.api import FactBase
+
+from facts.pgbouncer import Backends, PoolAction, PoolerRows
+from operations import operation
+from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT, console
+from operations.util.reading import read_if_up
+from operations.util.run_state import per_run
+from operations.util.screen import tell
+from operations.util.wait import within
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.postgres.pools import fits
+from pgha.postgres.session import conninfo
+from pgha.safety import PatroniMember
+from pgha.settings.databases import READS
+from pgha.sql import name_of
+from pgha.tasks import command
+from pgha.text import listed, printable
+
+T = TypeVar("T")
+TRANSACTION_SECONDS = 60
+# The pools resume within a second of the switchover. If they have not after five seconds, stopping
+# the service resumes them.
+RESUME = (
+    f"for i in $(seq 50); do systemctl -q is-active {PAUSE_UNIT} || break; sleep 0.1; done;"
+    f" systemctl stop {PAUSE_UNIT}"
+)
+TIMER = "pgha-undrain"
+# Enterprise Linux 8 may have no python3.
+TO_HAPROXY = '"$(command -v python3 || echo /usr/libexec/platform-python)" -c ' + shlex.quote(
+    "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect('/run/haproxy-admin.sock');"
+    " print(sys.argv[1], file=s.makefile('w'), flush=True); sys.exit(s.recv(200).strip() or 0)"
+)
+
+changes = per_run(set[str])
+"""What this run has changed that a session may read only at its start."""
+
+
+@operation("Renew pooled connections")
+def renew(node: Node) -> None:
+    if changes():
+        reconnect(node)
+    host.noop(f"renewed for {listed(sorted(changes()))}" if changes() else "nothing has changed")
+    changes().clear()
+
+
+def reconnect(node: Node, database: str = "") -> dict[str, bool]:
+    """Replace each connection after its transaction; return by HAProxy host whether that worked."""
+    has_reads = database in node.cluster.databases and fits(database + READS)
+    names = [database, database + READS] if has_reads else [database]
+    statements = [f"RECONNECT {name_of(name)}" for name in names] if database else ["RECONNECT"]
+    options = shlex.join(f"--command={statement}" for statement in statements)
+    return _act(node.cluster, f"timeout {DRAIN_SECONDS} {console(node)} {options}")
+
+
+def log_in(node: Node, passwords: Mapping[str, str]) -> None:
+    """Give each PgBouncer the new passwords of some roles, by a login to each of their pools.
+
+    It opens connections with the keys of the last client that has logged in. Without the new ones,
+    the clients that are connected would fail when their connections are replaced.
+    """
+    cluster, verification = node.cluster, node.cluster.server_verification
+    pools = {(row["user"], row["database"]) for row in _show(node, "POOLS")} if passwords else ()
+    for role, database in sorted(pool for pool in pools if pool[0] in passwords):
+        login = {"host": "127.0.0.1", "user": role, "dbname": database, "connect_timeout": "5"}
+        psql = [node.platform.psql, "-Xwc", "", "-p", str(cluster.pgbouncer.port)]
+        action = shlex.join([*psql, f"{conninfo(login)} {verification}"])
+        _act(cluster, f"IFS= read -r PGPASSWORD; export PGPASSWORD; {action}", passwords[role])
+
+
+@contextmanager
+def away_from(
+    node: Node, member: PatroniMember, seconds: int = TRANSACTION_SECONDS, must_pause: bool = False
+) -> Iterator[None]:
+    """Let the block stop a member. Pooled clients wait, or read from another one.
+
+    Raises ClusterError before the block if a pooled transaction there does not end in time.
+
+    + must_pause: also if pools cannot be paused for another reason, which a deploy may be repairing
+    """
+    if member.role != "leader":
+        drain(node, member.name, seconds)
+        yield
+        undrain(node, member.name)
+        return
+    _wait_for_transactions(node, member.name, seconds)
+    began = time.monotonic()
+    with paused(node.cluster) as unpaused:
+        if unpaused:
+            problem = f"could not pause the pools on {listed(unpaused)}"
+            if must_pause or time.monotonic() - began >= DRAIN_SECONDS:
+                raise ClusterError(
+                    f"did not switch over or restart {member.name}: {problem}",
+                    f"No transaction may stay open for more than {DRAIN_SECONDS} s. Look at"
+                    " `journalctl -u pgha-pause-pools` there, and try again.",
+                )
+            tell(f"Warning: {problem}, so their transactions end.")
+        yield
+
+
+@contextmanager
+def paused(cluster: Cluster) -> Iterator[list[str]]:
+    """Pause the pools for writes, and yield the hosts on which that has failed."""
+    # Not `start`: the pause of a killed run may be about to end.
+    results = _act(cluster, f"systemctl restart {PAUSE_UNIT}")
+    resume = f"systemctl stop {PAUSE_UNIT}"
+    try:
+        yield [name for name, is_paused in results.items() if not is_paused]
+        resume = RESUME
+    finally:
+        _act(cluster, resume)
+
+
+def drain(node: Node, member: str, seconds: int) -> None:
+    """Give a replica no new sessions, and wait for its pooled transactions (ClusterError)."""
+    _act(
+        node.cluster,
+        f"systemctl start {TIMER} 2>/dev/null; systemctl stop {TIMER}.timer 2>/dev/null;"
+        # By then, the replica is down, and health checks keep clients away from it.
+        f" systemd-run --quiet --collect --unit {TIMER} --on-active={seconds + 120}"
+        f" --timer-property=AccuracySec=1s -p Type=oneshot {_set(member, 'ready')}"
+        f" && {_set(member, 'drain')}",
+    )
+    try:
+        _wait_for_transactions(node, member, seconds)
+    except ClusterError:
+        undrain(node, member)
+        raise
+
+
+def undrain(node: Node, member: str) -> None:
+    _act(node.cluster, f"{_set(member, 'ready')} && systemctl stop {TIMER}.timer")
+
+
+def _set(member: str, state: str) -> str:
+    return f"{TO_HAPROXY} {shlex.quote(f'set server ro_replicas/{member} state {state}')}"
+
+
+def _wait_for_transactions(node: Node, member: str, seconds: int) -> None:
+    """Wait for the pooled transactions that are open on a member now. No client waits meanwhile.
+
+    Not with WAIT_CLOSE: after it, PAUSE would never wait for transactions again (PgBouncer 1.26).
+    """
+    if not any(reconnect(node).values()) or within(lambda: not _old(node, member), 2):
+        return
+    tell(f"Waiting up to {seconds} s for pooled transactions on {member}.")
+    if not within(lambda: not _old(node, member), seconds) and (old := _old(node, member)):
+        role, database, pid = (printable(old[0][key]) for key in ("user", "database", "remote_pid"))
+        raise ClusterError(
+            f"did not switch over or restart {member}: a pooled transaction of {role} in {database}"
+            f" is still open after {seconds} s",
+            f"Run this again when it has ended. `{command('top')} {member}` shows it, and"
+            f" `SELECT pg_terminate_backend({pid})` there ends it.",
+        )
+
+
+def _old(node: Node, member: str) -> list[dict[str, str]]:
+    """Return the connections to a member from before RECONNECT, except those in session mode."""
+    kept = {name for name, each in node.cluster.databases.items() if each.pool_mode == "session"}
+    rows = (row for row in _show(node, "SERVERS") if row["close_needed"] == "1")
+    old = [row for row in rows if row["database"].removesuffix(READS) not in kept]
+    roles = (read_if_up(Backends, member, fresh=True, **node.server) if old else None) or {}
+    return [row for row in old if roles.get(row["remote_pid"]) == row["user"]]
+
+
+def _show(node: Node, table: str) -> list[dict[str, str]]:
+    tables = _on_proxies(node.cluster, PoolerRows, console=console(node), table=table)
+    return [row for rows in tables.values() for row in rows]
+
+
+def _act(cluster: Cluster, action: str, stdin: str = "") -> dict[str, bool]:
+    return _on_proxies(cluster, PoolAction, stdin, action=action)
+
+
+def _on_proxies(
+    cluster: Cluster, fact: type[FactBase[T | None]], stdin: str = "", **arguments: Any
+) -> dict[str, T]:
+    """Read all HAProxy hosts at the same time; leave out those without a result."""
+
+    def start(name: str) -> Any:
+        line = {"_stdin": StringIO(f"{stdin}\n")} if stdin else {}  # logs do not show a StringIO
+        return gevent.spawn(read_if_up, fact, name, fresh=True, **line, **arguments)
+
+    reads = {proxy.name: start(proxy.name) for proxy in cluster.haproxy_hosts}
+    return {name: result for name, each in reads.items() if (result := each.get()) is not None}

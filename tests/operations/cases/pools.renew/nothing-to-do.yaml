@@ -1,0 +1,1 @@
+noop: nothing has changed

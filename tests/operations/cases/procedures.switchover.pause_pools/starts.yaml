@@ -1,4 +1,0 @@
-host: haproxy
-facts: {}
-commands:
-- systemctl start pgha-pause-pools.service || true

@@ -1,4 +1,0 @@
-facts: {}
-refuses:
-- did not switch over
-- for more than 10 s

@@ -1,4 +1,0 @@
-refused: "cannot switch over: node3 is not streaming"
-facts: {}
-refuses:
-- node3 is not streaming

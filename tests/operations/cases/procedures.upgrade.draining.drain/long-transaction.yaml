@@ -1,0 +1,6 @@
+facts: {Backends: {'77': app}}
+peers:
+  haproxy:
+    PoolAction: true
+    PoolerRows: [{close_needed: '1', database: app_ro, user: app, remote_pid: '77'}]
+refuses: [of app in app_ro is still open after 60 s, pg_terminate_backend(77)]

@@ -1,0 +1,7 @@
+cluster: {postgresql_databases: {app: {pool_mode: session}}}
+facts: {Backends: {'77': app}}
+peers:
+  haproxy:
+    PoolAction: true
+    PoolerRows: [{close_needed: '1', database: app_ro, user: app, remote_pid: '77'}]
+noop: this member has no pooled transaction

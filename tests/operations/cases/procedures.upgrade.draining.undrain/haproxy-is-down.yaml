@@ -1,0 +1,2 @@
+peers: {haproxy: unreachable}
+noop: this member gets new sessions

@@ -1,6 +1,0 @@
-host: haproxy
-peers:
-  node1:
-    MajorProgress:
-      state: failed
-noop: the primary does not wait for this
