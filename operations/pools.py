@@ -77,7 +77,7 @@ def log_in(node: Node, passwords: Mapping[str, str]) -> None:
     the clients that are connected would fail when their connections are replaced.
     """
     cluster, verification = node.cluster, node.cluster.server_verification
-    pools = {(row["user"], row["database"]) for row in _show(node, "POOLS")} if passwords else ()
+    pools = {(row["user"], row["database"]) for row in show(node, "POOLS")} if passwords else ()
     for role, database in sorted(pool for pool in pools if pool[0] in passwords):
         login = {"host": "127.0.0.1", "user": role, "dbname": database, "connect_timeout": "5"}
         psql = [node.platform.psql, "-Xwc", "", "-p", str(cluster.pgbouncer.port)]
@@ -95,7 +95,7 @@ def away_from(
 
     + must_pause: also if pools cannot be paused for another reason, which a deploy may be repairing
     """
-    if member.role != "leader":
+    if not member.is_leader or member.replayed:  # the leader of a following site only replays
         drain(node, member.name, seconds)
         yield
         undrain(node, member.name)
@@ -174,13 +174,13 @@ def _wait_for_transactions(node: Node, member: str, seconds: int) -> None:
 def _old(node: Node, member: str) -> list[dict[str, str]]:
     """Return the connections to a member from before RECONNECT, except those in session mode."""
     kept = {name for name, each in node.cluster.databases.items() if each.pool_mode == "session"}
-    rows = (row for row in _show(node, "SERVERS") if row["close_needed"] == "1")
+    rows = (row for row in show(node, "SERVERS") if row["close_needed"] == "1")
     old = [row for row in rows if row["database"].removesuffix(READS) not in kept]
     roles = (read_if_up(Backends, member, fresh=True, **node.server) if old else None) or {}
     return [row for row in old if roles.get(row["remote_pid"]) == row["user"]]
 
 
-def _show(node: Node, table: str) -> list[dict[str, str]]:
+def show(node: Node, table: str) -> list[dict[str, str]]:
     tables = _on_proxies(node.cluster, PoolerRows, console=console(node), table=table)
     return [row for rows in tables.values() for row in rows]
 

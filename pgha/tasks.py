@@ -117,6 +117,7 @@ TASKS = {task.name: task for task in (
     Task("failover", "day2/failover.py", "candidate confirm", "candidate",
          needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
     Task("restart", uses=MEMBERS, needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
+    _harmless("reconnect", uses=(*MEMBERS, "haproxy"), runs_in=~NO_PRIMARY),
     Task("reinit", uses=MEMBERS, needs=(), locks=False, runs_in=ROLES_ARE_FREE | PAUSED),
     Task("reboot", "day2/reboot.py", "reboot_host max_transaction_seconds", "reboot_host",
          needs=(), runs_in=USUAL | WAY_BACK),

@@ -7,6 +7,7 @@ import click
 
 from operations import sessions
 from operations.procedures import one_member
+from operations.procedures.reconnect import reconnect
 from pgha.cluster import SOCKET_DIR
 from pgha.postgres.session import dbname
 from pgha_cli.command_line import (
@@ -104,6 +105,20 @@ def reinit(name: str, yes: bool) -> None:
         pgha reinit node3
     """
     one_member.reinit(enter("reinit", not yes), host(name))
+
+
+@command(HEADING, "reconnect")
+@click.argument("database", default="")
+def renew_pools(database: str) -> None:
+    """Replace the connections behind the pooled port. Its clients see no error.
+
+    This removes what earlier clients have left there, such as parameters and advisory locks.
+
+    \b
+        pgha reconnect
+        pgha reconnect app
+    """
+    reconnect(enter("reconnect"), database)
 
 
 @command(HEADING)

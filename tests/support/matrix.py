@@ -106,6 +106,7 @@ USES = {
     "password": Use("password app", changes=False),
     "client-certificate": Use("client-certificate app", changes=False),
     "export-monitoring": Use("export-monitoring", settings=MONITORED, changes=False),
+    "reconnect": Use("reconnect app"),
     "deploy": Use("deploy -y"),
     "rotate passwords": Use("rotate passwords app"),
     "rotate certificates": Use("rotate certificates", misses_hosts=True),

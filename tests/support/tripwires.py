@@ -93,7 +93,7 @@ UNSAFE = {
 ELSEWHERE = {
     "They open no session": {
         "logs", "why", "live", "patronictl", "pgbackrest", "password", "client-certificate",
-        "export-monitoring",
+        "export-monitoring", "reconnect",
     },
     "tests/templates/test_restore_script.py runs its script against the tripwires": {"clone"},
 }  # fmt: skip
