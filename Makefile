@@ -10,7 +10,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: help setup cluster demo docs test lint unit unit-slow test-oracle test-matrix short e2e test-long test-backup test-alerts test-faults test-random test-baseline \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-el10 test-all test-shard acceptance test-vagrant \
-    bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-upgrade reference screenshots recording clean lock
+    bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-pools bench-upgrade reference screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
 # rockylinux:9.
@@ -221,6 +221,10 @@ bench-cancels: .venv/ready  ## measure how long a cancel request can reach a com
 
 bench-backup: .venv/ready  ## measure backups and restores, and write docs/figures/backups.md
 	$(BIN)/python -m tests.bench.backup
+
+bench-pools: export PGHA_TESTBED = pgha-bench
+bench-pools: .venv/ready  ## measure what it costs to keep pooled connections clean
+	$(BIN)/python -m tests.bench.pools
 
 bench-bucket: export PGHA_TESTBED = pgha-bench
 bench-bucket: .venv/ready  ## measure backups, restores and archiving with a bucket

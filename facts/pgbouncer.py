@@ -2,8 +2,9 @@
 
 import csv
 import re
+from collections.abc import Sequence
 
-from pyinfra.api import StringCommand
+from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
@@ -66,3 +67,20 @@ class Checkpoint(Query[bool | None]):
     """Write a checkpoint, so that the one at shutdown is short."""
 
     query = "SET statement_timeout = '2min'; CHECKPOINT; SELECT 'true'"
+
+
+class PoolerMessages(Fact[list[str]]):
+    """Return which of some messages PgBouncer has logged in the last 10 minutes."""
+
+    default = list
+
+    @override
+    def command(self, messages: Sequence[str]) -> StringCommand:
+        return StringCommand(
+            "journalctl -qr -o cat -n 20000 --since -10min -u pgbouncer | grep -aoF",
+            *(QuoteString(f"--regexp={message}") for message in messages), "| sort -u",
+        )  # fmt: skip
+
+    @override
+    def process(self, output: list[str]) -> list[str]:
+        return output

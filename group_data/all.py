@@ -130,6 +130,9 @@ pgbouncer_port = 6432
 pgbouncer_pool_size = 20
 # Clients wait this long for a free connection or a new primary, and then get an error.
 pgbouncer_query_wait_seconds = 60
+# A connection to PostgreSQL is replaced after this time, and with it what clients have left there.
+# Raise it if the first queries of a new connection are slow, such as with thousands of partitions.
+pgbouncer_lifetime_seconds = 60
 
 # --- Backups: schedules are OnCalendar expressions of systemd, and "" means never --------------
 # The repository host keeps backups and WAL in this directory.

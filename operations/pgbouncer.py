@@ -7,6 +7,7 @@ client, with the SCRAM keys of the client's own login.
 
 from pyinfra import host
 
+from agents.findings.model import STALE_CHANNEL
 from facts.postgresql import Access, PoolerAccess
 from operations import Commands, operation, packages, postgresql
 from operations.util import files, services
@@ -25,6 +26,7 @@ UNITS = "/etc/systemd/system"
 CONFIG, DROP_IN = pools.CONFIG, f"{UNITS}/{UNIT}.d/pgha.conf"
 SOCKET_DIR, AUTH_FILE = "/run/pgbouncer", "/etc/pgbouncer/pgha-users.txt"
 PAUSE_SCRIPT, PAUSE_UNIT = "/usr/local/bin/pgha-pause-pools", "pgha-pause-pools.service"
+RENEW_SCRIPT = "/usr/local/bin/pgha-renew-pools"
 # A pause waits this long for open transactions, and then this long for another primary.
 DRAIN_SECONDS, PAUSE_SECONDS = 10, 30
 # On an overloaded host, psql alone needs seconds to start. If it is ended, the pools stay paused.
@@ -107,13 +109,9 @@ def configure(node: Node) -> Commands:
     has_role_limits = packages.supports(node, Feature.ROLE_LIMITS)
     tracked = "" if has_defaults else pools.tracked_parameters(node.cluster)
     values = {
-        "cluster": node.cluster,
-        "address": node.host.address,
-        "identity": ServiceIdentity(USER, node.name),
-        "socket_dir": SOCKET_DIR,
+        **_logins(node),
         "auth_file": AUTH_FILE,
         "no_password": scram.OF_NO_PASSWORD,
-        "psql": node.platform.psql,
         "pause_script": PAUSE_SCRIPT,
         "drain_seconds": DRAIN_SECONDS,
         "pause_seconds": PAUSE_SECONDS,
@@ -137,6 +135,22 @@ def configure(node: Node) -> Commands:
     ]
     # Debian's package starts PgBouncer during the installation, as another user.
     yield from services.apply(UNIT, desired, [DROP_IN], reload=_reload(node, tracked))
+
+
+def renew_script(node: Node) -> File:
+    script = files.render("pgbouncer/pgha-renew-pools.j2", channel=STALE_CHANNEL, **_logins(node))
+    return File(RENEW_SCRIPT, script, mode="755")
+
+
+def _logins(node: Node) -> dict[str, object]:
+    """Return what a template needs to log in to the console and to the primary."""
+    return {
+        "cluster": node.cluster,
+        "address": node.host.address,
+        "identity": ServiceIdentity(USER, node.name),
+        "socket_dir": SOCKET_DIR,
+        "psql": node.platform.psql,
+    }
 
 
 def console(node: Node) -> str:

@@ -3,6 +3,8 @@
 import os
 from pathlib import Path
 
+GATE_SETTINGS = "/etc/pgha/early-failover.json"
+
 
 def replace(path: Path, text: str, is_durable: bool = False) -> None:
     """Replace a file in one step. A durable one survives a power failure. Raises OSError."""

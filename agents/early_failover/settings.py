@@ -5,9 +5,10 @@ from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any, NamedTuple, get_origin
 
+from ..common.files import GATE_SETTINGS
 from .postgres import Postgres
 
-FILE, PRE_PROMOTE = "/etc/pgha/early-failover.json", "/usr/local/bin/pgha-pre-promote"
+FILE, PRE_PROMOTE = GATE_SETTINGS, "/usr/local/bin/pgha-pre-promote"
 ARCHIVE_OUTAGE = "/usr/local/bin/pgha-archive-outage"
 
 

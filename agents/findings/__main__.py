@@ -2,7 +2,7 @@
 
 server   print the findings that need no session in each database, as JSON
 all      print all findings
-export   keep writing them for Prometheus
+export   the service
 verify   verify all pages
 """
 
@@ -10,7 +10,7 @@ import json
 import sys
 from pathlib import Path
 
-from . import metrics, survey, verification
+from . import service, survey, verification
 from .model import SETTINGS, Settings
 
 
@@ -20,7 +20,7 @@ def main() -> None:
         case ["server" | "all" as scope]:
             print(json.dumps(survey.report(settings, scope == "all")))
         case ["export"]:
-            metrics.export(settings)
+            service.run(settings)
         case ["verify"]:
             result = verification.verify(settings)
             if result.error:

@@ -13,6 +13,10 @@ DAMAGE = (
     f"Verify it with `sudo systemctl restart {VERIFICATION}`."
     ' See "The log reports damage" in docs/damage.md.'
 )
+POOLED = (
+    "A client of the pooled port, such as a migration tool, may need a session of its own: connect"
+    " it to the port for writes. `pgha reconnect` removes what it has left in the pools."
+)
 # A client chooses the names in a line's prefix, even without a login, and the text of a RAISE. A
 # name with a line break can still forge an error, so findings from the log are only warnings.
 SECOND_SEVERITY = re.compile(r"\b(?:FATAL|ERROR|LOG):  ")
@@ -37,6 +41,9 @@ ERRORS = (
      "Reduce max_files_per_process, or raise the kernel's fs.file-max."),
     ("resource", "warning", "maximum number of prepared transactions reached",
      "Raise max_prepared_transactions."),
+    ("session", "warning",
+     r"you don't own a lock of type \w+|access to non-system (?:view|foreign table)"
+     r'|(?:cursor|prepared statement) "\w+" (?:does not exist|already exists)', POOLED),
     ("rejected", "ok",
      "deadlock detected|canceling statement due to (?:conflict with recovery|\\w+ timeout)"
      '|temporary file size exceeds "?temp_file_limit"?|no partition of relation ".*" found'
@@ -58,7 +65,8 @@ def _messages(log: str) -> Iterator[str]:
     """Yield the server's own errors. The log is reversed, so a CONTEXT precedes its message."""
     is_raised = False
     for level, text in LINE.findall(log):
-        if level in ("ERROR", "FATAL", "PANIC") and not (is_raised or SECOND_SEVERITY.search(text)):
+        is_error = level in ("ERROR", "FATAL", "PANIC") or text.startswith("you don't own a lock")
+        if is_error and not (is_raised or SECOND_SEVERITY.search(text)):
             yield text
         if level not in ("DETAIL", "HINT"):
             is_raised = level == "CONTEXT" and text.endswith(" at RAISE")

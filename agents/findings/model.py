@@ -6,6 +6,7 @@ PROGRAM, SETTINGS = "/usr/local/bin/pgha-findings", "/etc/pgha/findings.json"
 STATE = "/var/lib/pgha-pages"
 METRICS = "/run/pgha-findings/metrics"
 VERIFICATION = "pgha-verify-pages"
+STALE_CHANNEL = "pgha_stale"
 LEVELS = ("failed", "warning", "ok")
 
 
@@ -24,6 +25,7 @@ class Settings(NamedTuple):
     declared: dict[str, Any]
     server: dict[str, str]
     database: dict[str, str]
+    has_metrics: bool = False
 
 
 class Finding(NamedTuple):

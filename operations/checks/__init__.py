@@ -67,6 +67,7 @@ CHECKS = (
         "pools", "haproxy", "all", pools.collect, pools.evaluate,
         is_optional=True, is_advisory=True,
     ),
+    Check("sessions", "haproxy", "all", pools.collect_messages, pools.sessions, is_optional=True),
     Check("writes", "haproxy", "each", routing.collect_writes, routing.writes),
     Check(
         "pooled_writes", "haproxy", "each", routing.collect_pooled_writes, routing.pooled_writes,

@@ -4,6 +4,7 @@ import shlex
 from collections.abc import Mapping, Sequence
 
 from facts.findings import Pools
+from facts.pgbouncer import PoolerMessages
 from operations.checks.result import CheckResult
 from operations.pgbouncer import SOCKET_DIR
 from operations.util.reading import read
@@ -13,6 +14,10 @@ from pgha.sql import name_of
 from pgha.text import VERBATIM, count, some
 
 WAIT_SECONDS = 5
+NEED_SESSIONS = {
+    "invalid server parameter": "a client such as pg_dump got `invalid server parameter`",
+    "got packet 'A' from server": "a client has used LISTEN, and has missed a notification",
+}
 Rows = Sequence[Mapping[str, str]]
 
 
@@ -52,3 +57,18 @@ def evaluate(cluster: Cluster, hosts: Mapping[str, Rows]) -> CheckResult | None:
         return None
     hints = "\n".join(dict.fromkeys(found.values()))
     return CheckResult("failed" if failures else "warning", "\n".join(found), hints)
+
+
+def collect_messages(_: Node, __: Secrets) -> list[str]:
+    return read(PoolerMessages, messages=[*NEED_SESSIONS])
+
+
+def sessions(cluster: Cluster, hosts: Mapping[str, Sequence[str]]) -> CheckResult | None:
+    """No client of the pooled port has needed a session of its own in the last 10 minutes.
+
+    It finds `pg_dump` and `LISTEN` in PgBouncer's log, and appears only with a finding.
+    Do: Connect that client to the port for writes.
+    """
+    problems = [f"{name}: {NEED_SESSIONS[text]}" for name, texts in hosts.items() for text in texts]
+    hint = f"Connect it to port {cluster.haproxy.rw_port} instead of {cluster.pgbouncer.port}."
+    return CheckResult("warning", "\n".join(problems), hint) if problems else None

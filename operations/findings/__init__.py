@@ -19,7 +19,7 @@ from agents.findings.model import (
 )
 from facts.findings import ClientAddresses, MemberFindings, Scope
 from operations import Commands, operation, run
-from operations.util import files, programs
+from operations.util import files, programs, services
 from operations.util.files import Directory, File
 from operations.util.reading import read, read_if_up
 from pgha.cluster import SOCKET_DIR, Cluster, Node
@@ -29,6 +29,8 @@ from pgha.text import some
 OF_SERVER = ("connections", "locks", "transactions", "logins", "configuration", "replication")
 OF_DATABASE = ("sequences", "tables")
 RELEASED = "/usr/local/lib/pgha-findings"
+UNIT = "pgha-findings.service"
+UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 TIMER = f"{VERIFICATION}.timer"
 TIMER_FILE = f"/etc/systemd/system/{TIMER}"
 SERVICE_FILE = f"/etc/systemd/system/{VERIFICATION}.service"
@@ -57,6 +59,13 @@ def install(node: Node) -> Commands:
         host.noop("already installed")
 
 
+@operation("Start the checks of this member")
+def start(node: Node) -> Commands:
+    unit = File(UNIT_FILE, files.render("findings/pgha-findings.service.j2", program=PROGRAM))
+    desired = [*program_files(node), unit]
+    yield from services.apply(UNIT, desired, [file.path for file in desired])
+
+
 def program_files(node: Node) -> list[File]:
     postgresql, purpose = node.cluster.postgresql, node.host.purpose
     settings = Settings(
@@ -68,6 +77,7 @@ def program_files(node: Node) -> list[File]:
         _declared(node.cluster) | ({"purpose": purpose} if purpose else {}),
         server={name: files.render(f"findings/{name}.sql.j2") for name in OF_SERVER},
         database={name: files.render(f"findings/{name}.sql.j2") for name in OF_DATABASE},
+        has_metrics=node.cluster.monitors,
     )
     return [
         File(SETTINGS, json.dumps(settings._asdict(), indent=2) + "\n"),

@@ -5,6 +5,7 @@ Without a host in the group monitoring and without monitoring_networks, nothing 
 
 from pyinfra import host
 
+from operations import findings
 from operations.monitoring import exporters, own_metrics, server
 from operations.patroni import early_failover, site
 from pgha import metrics
@@ -19,13 +20,14 @@ def deploy(node: Node) -> None:
     if node.is_postgres and any(each.monitors for each in sites):
         exporters.create_role(node=node)
     own_metrics.export_disks(node=node)
-    own_metrics.export_findings(node=node)
     if not node.cluster.monitors:
         return
     if node.is_postgres and node.cluster.other:
         site.export_metrics(node=node)
     if node.is_postgres:
         early_failover.export_metrics(node=node)
+        findings.start(node=node)
+        own_metrics.export_findings(node=node)
     for exporter in host.loop(list(metrics.EXPORTERS)):
         if exporter in node.cluster.exporters(node.host):
             exporters.configure(node=node, exporter=exporter)

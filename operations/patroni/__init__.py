@@ -52,4 +52,5 @@ def deploy(node: Node, secrets: Secrets) -> None:
         pools.renew(node=node)
     record.save_objects(node=node)
     findings.install(node=node)
+    findings.start(node=node)
     failover_slots.wait_copied(node=node)

@@ -168,7 +168,7 @@ def restart_pending(node: Node) -> Commands:
 
 
 def stopping(node: Node, member: PatroniMember, progress: str, command: StringCommand) -> Commands:
-    """Run a command that stops a member, without an error for pooled clients; wait for its return."""
+    """Run a command that stops a member, and wait for its return. Pooled clients see no error."""
     if not state.is_executing:  # the plan of a preview lists the restarts
         yield command
         return

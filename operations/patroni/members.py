@@ -159,7 +159,7 @@ def links(node: Node) -> list[str]:
 def desired_files(node: Node, secrets: Secrets, has_service: bool) -> list[File | Directory]:
     """Return Patroni's files.
 
-    + has_service: that of `early_failover` is installed
+    + has_service: that of `early_failover` is installed, as it is except in an adoption
     """
     cluster = node.cluster
     key = f"{cluster.key_prefix}leader"
@@ -186,12 +186,12 @@ def desired_files(node: Node, secrets: Secrets, has_service: bool) -> list[File 
                 has_service=has_service,
             ),
         ),
-        _patroni_config(node, secrets, has_service and cluster.has_gate),
+        _patroni_config(node, secrets, has_service),
     ]
 
 
-def _patroni_config(node: Node, secrets: Secrets, has_gate: bool) -> File:
-    cluster = node.cluster
+def _patroni_config(node: Node, secrets: Secrets, has_service: bool) -> File:
+    cluster, has_gate = node.cluster, has_service and node.cluster.has_gate
     supports = {each.name.lower(): packages.supports(node, each) for each in FEATURES}
     content = files.render(
         "patroni/patroni.yml.j2",
@@ -201,7 +201,9 @@ def _patroni_config(node: Node, secrets: Secrets, has_gate: bool) -> File:
         secrets=secrets,
         identity=ServiceIdentity("postgres", node.name),
         ca_file=CA_FILE,
-        dynamic_configuration=bootstrap_configuration(cluster, node.platform.is_debian),
+        dynamic_configuration=bootstrap_configuration(
+            cluster, node.platform.is_debian, is_adopted=not has_service
+        ),
         pre_promote=PRE_PROMOTE if has_gate else site.pre_promote(cluster),
         tags=member_config.tags(node),
         own_parameters=member_config.parameters(node),

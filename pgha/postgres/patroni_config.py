@@ -70,10 +70,15 @@ def dynamic_configuration(cluster: Cluster) -> dict[str, Any]:
     }
 
 
-def bootstrap_configuration(cluster: Cluster, is_debian: bool = True) -> dict[str, Any]:
+def bootstrap_configuration(
+    cluster: Cluster, is_debian: bool = True, is_adopted: bool = False
+) -> dict[str, Any]:
     """Return the dynamic configuration of a new cluster. A second site begins as the follower."""
     dynamic = dynamic_configuration(cluster)
     role = {STANDBY: dynamic[KEY]["source"]} if cluster.general.standby_of else {}
+    if not is_adopted:
+        # For SSDs. It is not among the applied settings: existing clusters would get other plans.
+        dynamic["postgresql"]["parameters"].setdefault("random_page_cost", 1.1)
     if not is_debian:
         # PGDG's RPM packages would log to the data directory instead of the journal. This is not
         # among the applied settings, since existing clusters would have to restart for it.

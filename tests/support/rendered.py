@@ -152,7 +152,7 @@ def _monitoring(platform: str) -> dict[tuple[str, str], str]:
         arguments = {"exporter": exporter}
         outcome = harness.run(exporters.configure, {**case, "host": host, "arguments": arguments})
         contents |= {(host, path): text for path, text in outcome.files.items()}
-    for export in (own_metrics.export_disks, own_metrics.export_findings):
+    for export in (own_metrics.export_disks, findings.start):
         contents |= {("node1", p): text for p, text in harness.run(export, case).files.items()}
     for operation in (
         server.configure_prometheus,

@@ -6,7 +6,8 @@ import pytest
 
 from pgha.postgres import pools
 from tests.support.clusters import cluster_with
-from tests.support.rendered import TWO_PROXIES, pgbouncer_ini
+from tests.support.rendered import TWO_PROXIES, pgbouncer_ini, text_of
+from tests.support.stubs import Host
 
 ROLES = {"app": {}, "reporting": {"connection_limit": 5}, "one": {"connection_limit": 1}}
 
@@ -64,3 +65,28 @@ def test_small_databases_leave_connections_to_the_others() -> None:
     given = limits({"connection_limit": 4})
     assert (given["db0"], given["queue"]) == (2, 13)
     assert 2 * 2 * (9 * 2 + 13 + 13) <= 0.9 * 200
+
+
+def test_a_pause_has_all_databases_for_writes_except_those_in_session_mode(tmp_path) -> None:
+    host, pools = Host(tmp_path), {"app": (5000, "transaction"), 'a "b" $c': (5000, "")}
+    pools |= {"app_ro": (5001, "transaction"), "jobs": (5000, "session"), "session": (5000, "")}
+    rows = (
+        f"{n}|127.0.0.1|{port}|{n}||20|0|0|60|{mode}||22|0\n" for n, (port, mode) in pools.items()
+    )
+    host.write("databases", "".join(rows))
+    host.stub("/usr/lib/postgresql/18/bin/psql", "cat ~/databases")
+    host.install("pause", text_of("debian", "haproxy", "/usr/local/bin/pgha-pause-pools"))
+    host.run("pause", "resume")
+    names = host.calls("RESUME")[0].split(" --command=RESUME ")[1:]
+    assert names == ['"app"', '"a ""b"" $c"', '"session"']
+
+
+def test_errors_renew_only_their_own_pool_and_not_without_a_limit(tmp_path) -> None:
+    host, servers = Host(tmp_path), (("app", 0, 7), ("other", 0, 77), ("closing", 1, 8))
+    rows = ("database|{}\nclose_needed|{}\nremote_pid|{}\n\n".format(*each) for each in servers)
+    host.write("servers", "".join(rows))
+    host.stub("/usr/lib/postgresql/18/bin/psql", "cat ~/servers")
+    script = text_of("debian", "haproxy", "/usr/local/bin/pgha-renew-pools")
+    host.install("renew", script.partition("while :; do")[0] + "yes '7 8' | head -n 9 | renew")
+    host.run("renew")
+    assert [call.split()[-1] for call in host.calls("RECONNECT")] == ['"app"'] * 6

@@ -55,8 +55,7 @@ def of(node: Node) -> dict[str, Traces]:
     return {
         "monitoring": Traces(
             (*(f"{UNITS}/{name}.service.d/pgha.conf" for name in monitoring), prometheus.CONFIG,
-             f"{UNITS}/pgbouncer.service.d/*exporter.conf", f"{UNITS}/pgha-findings.service",
-             f"{UNITS}/pgha-disks.service"),
+             f"{UNITS}/pgbouncer.service.d/*exporter.conf", f"{UNITS}/pgha-disks.service"),
             (prometheus.RULES, prometheus.PAGES, "/var/lib/prometheus/pgha", f"{grafana}/pgha",
              f"{grafana}/provisioning/*/pgha.yml",
              f"{node.cluster.pgbackrest.metrics_path}/pgha_*.prom"),
@@ -64,7 +63,7 @@ def of(node: Node) -> dict[str, Traces]:
         "haproxy": Traces(
             (keepalived.DROP_IN, pgbouncer.DROP_IN, haproxy.DROP_IN, keepalived.CONFIG,
              pgbouncer.CONFIG, haproxy.CONFIG, f"{UNITS}/{pgbouncer.PAUSE_UNIT}",
-             pgbouncer.PAUSE_SCRIPT, pgbouncer.AUTH_FILE),
+             pgbouncer.PAUSE_SCRIPT, pgbouncer.RENEW_SCRIPT, pgbouncer.AUTH_FILE),
             (f"{DIRECTORY}/pgbouncer", *haproxy.SCRIPTS, "/run/haproxy-admin.sock"),
         ),
         "pgbackrest": Traces(
@@ -79,7 +78,7 @@ def of(node: Node) -> dict[str, Traces]:
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
              failover_slots.UNIT_FILE, early_failover.UNIT_FILE, hosts.SERVER_UNIT,
              f"{UNITS}/{major.UNIT}", site.UNIT_FILE, findings.TIMER_FILE, findings.SERVICE_FILE,
-             model.PROGRAM),
+             findings.UNIT_FILE, model.PROGRAM),
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", programs.LIBRARY, early_failover.STATE,

@@ -20,7 +20,6 @@ from operations import (
 from operations.patroni import dynamic_config, failover_slots
 from operations.pgbackrest import place
 from operations.postgresql import databases
-from operations.procedures import switchover
 from operations.procedures.restore import recover
 from operations.procedures.upgrade.major import members, trial, way_back
 from operations.util import selinux

@@ -1,0 +1,9 @@
+import os
+
+from from_manual import DATABASES
+
+INSTALLED_APPS = ["shop"]
+DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
+if os.environ.get("PREPARED"):
+    DATABASES["default"]["DISABLE_SERVER_SIDE_CURSORS"] = False
+    DATABASES["default"]["OPTIONS"] |= {"server_side_binding": True, "prepare_threshold": 0}

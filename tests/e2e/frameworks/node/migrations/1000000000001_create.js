@@ -1,0 +1,3 @@
+exports.up = (pgm) => {
+    pgm.createTable("node_items", { id: "id", price: "integer" });
+};

@@ -1,0 +1,3 @@
+exports.up = (pgm) => {
+    pgm.addColumn("node_items", { note: "text" });
+};

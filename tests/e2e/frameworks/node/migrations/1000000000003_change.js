@@ -1,0 +1,3 @@
+exports.up = (pgm) => {
+    pgm.alterColumn("node_items", "price", { type: "bigint" });
+};

@@ -1,0 +1,4 @@
+exports.up = (pgm) => {
+    pgm.sql("SELECT halfway()");
+    pgm.dropColumn("node_items", "note");
+};
