@@ -140,12 +140,23 @@ def execute(name: str, words: Sequence[str], user: str = "postgres") -> NoReturn
     if not has_passed and (has_terminal or name not in _without_sudo):  # sudo can ask by itself
         arguments = _ssh(name, _sudo(words, user), has_terminal)
         os.execvp(arguments[0], arguments)  # noqa: S606  # a list, without a shell
-    process: Any = start(name, words, user)  # this process may hold the lock
-    copy = subprocess.Popen(["true" if has_passed else "cat"], stdout=process.stdin)
+    # This process stays, since it may hold the lock.
+    sys.exit(_feed(start(name, words, user), "true" if has_passed else "cat"))
+
+
+def call(name: str, words: Sequence[str]) -> int:
+    """Run a program on a host with this program's input or terminal, and return its status."""
+    if sys.stdin.isatty() and sys.stdout.isatty():
+        return subprocess.call(_ssh(name, _sudo(words, "postgres"), has_terminal=True))
+    return _feed(start(name, words), "cat")
+
+
+def _feed(process: Any, source: str) -> int:
+    copy = subprocess.Popen([source], stdout=process.stdin)
     process.stdin.close()
-    status = process.wait()
+    status: int = process.wait()
     copy.kill()
-    sys.exit(status)
+    return status
 
 
 def _sudo(words: Sequence[str], user: str, sudo: str = "exec sudo") -> str:

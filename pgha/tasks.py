@@ -136,6 +136,8 @@ TASKS = {task.name: task for task in (
     Task("restore-table --put-back", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY),
          site="writing"),
     _harmless("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
+    _harmless("psql --at", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
+    _harmless("try", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     Task("restore", "day2/restore.py", "target repository as_of confirm", "target", needs=DATA,
          runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
     # Without a quorum, it can only cancel a restore that has stopped no member.

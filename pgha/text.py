@@ -50,6 +50,13 @@ def duration(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 100 else f"{seconds // 60:.0f} min {seconds % 60:.0f} s"
 
 
+def roughly(seconds: float) -> str:
+    """Return a time with no more digits than an estimate has."""
+    if seconds < 100:
+        return f"{max(seconds, 0.1):.{int(seconds < 10)}f} s"
+    return f"{seconds / 60:.0f} min" if seconds < 6000 else f"{seconds / 3600:.1f} h"
+
+
 def table(rows: Sequence[Sequence[str]]) -> list[str]:
     """Return indented lines with aligned columns."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]

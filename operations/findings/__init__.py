@@ -77,7 +77,7 @@ def program_files(node: Node) -> list[File]:
         _declared(node.cluster) | ({"purpose": purpose} if purpose else {}),
         server={name: files.render(f"findings/{name}.sql.j2") for name in OF_SERVER},
         database={name: files.render(f"findings/{name}.sql.j2") for name in OF_DATABASE},
-        has_metrics=node.cluster.monitors,
+        has_metrics=bool(node.cluster.monitors),
     )
     return [
         File(SETTINGS, json.dumps(settings._asdict(), indent=2) + "\n"),

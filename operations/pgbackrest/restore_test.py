@@ -61,7 +61,7 @@ def warnings(node: Node) -> list[str]:
     cluster, active, (fact, arguments) = node.cluster, run.active_hosts(), room_request(node)
     members = (member.name for member in cluster.postgres_members if member.name in active)
     sizes = (read_if_up(DatabaseMebibytes, name, **node.server) for name in members)
-    needed = next(filter(None, sizes), 0) * 11 // 10 + _wal_mib(cluster)
+    needed = needed_mib(cluster, next(filter(None, sizes), 0))
     for name in (each.name for each in cluster.backup_hosts if each.name in active):
         room = read_if_up(fact, name, **arguments)
         if room is not None and room < needed:
@@ -71,6 +71,10 @@ def warnings(node: Node) -> list[str]:
                 f" {max(room, 0):,}. Enlarge it, or change pgbackrest_restore_test_path."
             ]
     return []
+
+
+def needed_mib(cluster: Cluster, backup_mib: int) -> int:
+    return backup_mib * 11 // 10 + _wal_mib(cluster)
 
 
 def _wal_mib(cluster: Cluster) -> int:

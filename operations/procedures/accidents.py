@@ -38,7 +38,7 @@ from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, pitr
 from pgha.procedures.restore.targets import Target
 from pgha.safety import promotable
-from pgha.text import count, size
+from pgha.text import count, printable, size
 
 # The first line of stdin is the agent as a zip file. The rest is its request.
 START = """
@@ -50,7 +50,7 @@ folder=$(mktemp -d "$PWD/accidents.XXXXXX") && trap 'rm -rf "$folder"' EXIT && c
 read -r code && printf %s "$code" | base64 -d >agent.zip &&
 PYTHONPATH=agent.zip $python -m agents.accidents
 """
-OTHER_LINES = 14  # on a screen, beside those of the accidents
+OTHER_LINES = 17  # on a screen, beside those of the accidents
 
 
 @dataclass(frozen=True)
@@ -169,4 +169,7 @@ def _print(listed: list[Accident], history: Sequence[pitr.HistoryEntry], asked: 
     newest = [each for each in listed if each["stop"] == listed[0]["stop"]]
     click.echo("\n".join(["", f"{count(len(listed), 'accident')} {period}", *lines]))
     undo = accidents.undo(newest, history, lambda: _from_replica(KeyedTables))
-    click.echo(f"\nTo undo the newest one:\n  {asked.program} {undo} {asked.options}".rstrip())
+    look = ["psql", "--before", accidents.id_of(newest[0], history), newest[0]["database"]]
+    for purpose, words in (("see the data before", printable(shlex.join(look))), ("undo", undo)):
+        click.echo(f"\nTo {purpose} the newest one:")
+        click.echo(f"  {asked.program} {words} {asked.options}".rstrip())

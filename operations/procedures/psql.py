@@ -7,6 +7,8 @@ import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
+from signal import SIG_IGN, SIGINT, signal
 from typing import IO, Any, cast
 
 import gevent
@@ -75,10 +77,14 @@ class SessionError(ClusterError):
 
 @dataclass(frozen=True)
 class Tools:
-    """PostgreSQL's programs in the directory `bin` of a database host."""
+    """PostgreSQL's programs in the directory `bin` of a database host.
+
+    + ignores_interrupts: they outlast a Ctrl-C that is meant for the user's own psql
+    """
 
     host: str
     bin: str
+    ignores_interrupts: bool = False
 
     def command(self, program: str, *arguments: str) -> str:
         return shlex.join([f"{self.bin}/{program}", *arguments])
@@ -87,8 +93,9 @@ class Tools:
         """Start a script as the user postgres. The password is the first line of its stdin."""
         start = f"{USUAL}; IFS= read -r PGPASSWORD; export PGPASSWORD LC_ALL=C; set -o pipefail"
         words, pipe = ("bash", "-c", f"{start}; {script}"), subprocess.PIPE
+        ignore = partial(signal, SIGINT, SIG_IGN) if self.ignores_interrupts else None
         # Not through pyinfra: a comparison holds a snapshot on each side, so sessions stay open.
-        process = sessions.start(self.host, words, stdout=pipe, stderr=pipe)
+        process = sessions.start(self.host, words, stdout=pipe, stderr=pipe, preexec_fn=ignore)
         _write(process, password)
         return process
 

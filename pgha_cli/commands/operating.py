@@ -1,15 +1,29 @@
 """Work on a running cluster."""
 
+import json
+import math
 import re
+import shutil
+import sys
+from argparse import ArgumentParser
 from collections.abc import Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from time import time
 
 import click
 
 from operations import sessions
 from operations.procedures import one_member
 from operations.procedures.reconnect import reconnect
+from operations.procedures.restore.source import own_repository
+from operations.procedures.sandbox import look, migration
 from pgha.cluster import SOCKET_DIR
+from pgha.errors import ClusterError
 from pgha.postgres.session import dbname
+from pgha.procedures.migration.report import parse_limit
+from pgha.procedures.restore.accidents import parse_moment
+from pgha.procedures.restore.targets import Target, parse_target
 from pgha_cli.command_line import (
     YES,
     command,
@@ -26,9 +40,12 @@ PASSED_ON = {"ignore_unknown_options": True, "allow_interspersed_args": False}
 
 @command(HEADING, context_settings=PASSED_ON)
 @click.option("--replica", is_flag=True, help="Connect to a replica, for reads.")
+@click.option("--at", metavar="TIME", help="Read a copy of that time instead: an age or a time.")
+@click.option("--before", metavar="TRANSACTION", help="The same for a line of `pgha accidents`.")
+@options("repository", "as_of")
 @click.argument("database", default="postgres")
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
-def psql(replica: bool, database: str, arguments: Sequence[str]) -> None:
+def psql(replica: bool, database: str, arguments: Sequence[str], **given: str | None) -> None:
     """Open a session on the primary as the superuser. It accepts the options of psql.
 
     In a database of an application, even a SELECT can run functions of its owner.
@@ -37,16 +54,67 @@ def psql(replica: bool, database: str, arguments: Sequence[str]) -> None:
         pgha psql app
         pgha psql app -c "SELECT count(*) FROM orders"
         pgha psql --replica app < report.sql
+        pgha psql --at "yesterday 14:00" app
     """
-    cluster = enter("psql")
     if database.startswith("-"):  # an option of psql, without a database
         database, arguments = "postgres", (database, *arguments)
+    parser = ArgumentParser("pgha psql", add_help=False, allow_abbrev=False)
+    for name, value in given.items():  # click has left those that follow the database
+        parser.add_argument(f"--{name.replace('_', '-')}", default=value)
+    past, others = parser.parse_known_args(arguments)
+    if any(value is not None for value in vars(past).values()):
+        target = _past(past.at, past.before, replica)
+        source = own_repository(enter("psql --at"), past.repository, past.as_of)
+        sys.exit(look.psql(source, target, database, others))
+    cluster = enter("psql")
     if not re.search(r"^postgres(ql)?://|\b(dbname|user) *=", database):  # no connection string
         database = dbname(database)
     login = ("-h", SOCKET_DIR, "-p", str(cluster.postgresql.port), "-d", database)
     # The history would keep the passwords in statements.
     words = ["env", "PSQL_HISTORY=/dev/null", "psql", *login, *arguments]
     sessions.execute(sessions.find_member(cluster, replica), words)
+
+
+def _past(at: str | None, before: str | None, replica: bool) -> Target:
+    if replica or (at is None) == (before is None):
+        raise click.UsageError("A copy needs either --at or --before, and no --replica.")
+    if at is None:
+        return parse_target(f"before:{before}")
+    try:
+        return parse_target(at)
+    except ClusterError:  # a look changes nothing, so the time may also be an age, or local
+        return parse_target(str(datetime.fromtimestamp(parse_moment(at, time()), UTC)))
+
+
+@command(HEADING, "try")
+@click.argument("words", metavar="FILE.sql | -- COMMAND", nargs=-1, required=True)
+@click.option("--database", metavar="NAME", help="By default, that of the application.")
+@click.option("--max-lock", metavar="TIME", help="Exit with 3 if a table is blocked for longer.")
+@click.option("--json", "is_json", is_flag=True, help="Print JSON.")
+@YES
+def try_migration(
+    words: Sequence[str], database: str | None, max_lock: str | None, is_json: bool, yes: bool
+) -> None:
+    """Run a migration on a copy, and report what it would block.
+
+    The copy has the newest data. A command runs on this machine, where it reaches only the copy. It
+    gets DATABASE_URL and the variables of libpq. The exit status is 1 if the migration fails.
+
+    \b
+        pgha try add-index.sql
+        pgha try --max-lock 5s -- python manage.py migrate
+    """
+    limit, path = math.inf if max_lock is None else parse_limit(max_lock), Path(words[0])
+    is_file = path.suffix.lower() == ".sql" or (path.exists() and not shutil.which(words[0]))
+    if is_file and words[1:]:
+        raise click.UsageError("Name one file. For several: pgha try -- psql -f A.sql -f B.sql")
+    from_file = migration.of_file(path) if is_file else None
+    cluster = enter("try", not yes)
+    source, name = own_repository(cluster, None), database or cluster.app.database
+    report = migration.measure(source, name, from_file or migration.of_command(words))
+    lines = [json.dumps(report.document(limit), indent=2)] if is_json else report.lines(limit)
+    click.echo("\n".join(lines))
+    sys.exit(report.exit_status(limit))
 
 
 @command(HEADING)

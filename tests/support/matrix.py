@@ -101,6 +101,8 @@ USES = {
     "top": Use("top @fake/node3 --queries"),
     "live": Use("live", changes=False, code=1),
     "psql": Use("psql -c SELECT"),
+    "psql --at": Use("psql --at 2h app"),
+    "try": Use("try -- true"),
     "patronictl": Use("patronictl list"),
     "pgbackrest": Use("pgbackrest info"),
     "password": Use("password app", changes=False),

@@ -95,6 +95,7 @@ ELSEWHERE = {
         "logs", "why", "live", "patronictl", "pgbackrest", "password", "client-certificate",
         "export-monitoring", "reconnect",
     },
+    "tests/e2e/test_copies.py shows that even a superuser reaches nothing": {"psql --at", "try"},
     "tests/templates/test_restore_script.py runs its script against the tripwires": {"clone"},
 }  # fmt: skip
 

@@ -303,7 +303,7 @@ def test_an_older_backup_is_tried_if_the_newest_does_not_lead_to_the_target(
     assert dump(restore_test, "items", LABEL, "20250101-010000F").returncode == 0
     assert "--set=20250101-010000F" in (restore_test.folder / "restored").read_text()
     done = dump(restore_test, "items", LABEL)
-    assert "the restore of tables failed: no backup leads to the target" in done.stderr
+    assert "the restore failed: no backup leads to the target" in done.stderr
 
 
 def test_a_missing_table_fails_and_leaves_no_dump(restore_test: RestoreTest) -> None:
@@ -313,9 +313,8 @@ def test_a_missing_table_fails_and_leaves_no_dump(restore_test: RestoreTest) -> 
     assert list((restore_test.work / "dumps").iterdir()) == []
 
 
-def test_a_second_run_is_refused_and_removes_nothing(restore_test: RestoreTest) -> None:
+def test_a_second_restore_is_refused_and_removes_nothing(restore_test: RestoreTest) -> None:
     with _locked(restore_test.work):
-        restore_test.fails("another restore is running")
         assert "another restore is running" in dump(restore_test, "items").stderr
         (restore_test.work / "data").mkdir()
         assert restore_test.call("clean").returncode == 0

@@ -72,8 +72,13 @@ Try next:
     {pgha} psql app
 
   Drop a table, and find that accident. The last line of the list puts the table back:
-    {pgha} psql app -c "CREATE TABLE orders AS SELECT 7 AS id" -c "DROP TABLE orders"
+    {pgha} psql app \\
+      -c "SET ROLE app; CREATE TABLE orders AS SELECT 7 AS id" -c "DROP TABLE orders"
     {pgha} accidents
+
+  Look at the database as it was a minute ago, and try a migration on a copy of it:
+    {pgha} psql --at 1min app
+    echo "ALTER TABLE orders ALTER id TYPE bigint" | {pgha} try /dev/stdin
 
   Deploy again. That changes nothing until you change a setting in {SETTINGS}:
     {pgha} deploy

@@ -15,7 +15,7 @@ from operations.pgbackrest.repositories import KEEP_RESERVE
 from operations.pgbackrest.restore_test import RESTORE_TEST
 from operations.procedures.psql import Session, SessionError, Tools
 from operations.procedures.restore.source import BackupSource
-from operations.procedures.restore.tables import HINT, recovery_to
+from operations.procedures.restore.tables import HINT, Recovery, recovery_to
 from operations.util.screen import Line, step, tell
 from pgha import PROJECT
 from pgha.cluster import SOCKET_DIR, Node
@@ -25,7 +25,7 @@ from pgha.procedures.restore.targets import Target
 from pgha.procedures.upgrade.major import at_version
 from pgha.sql import literal
 from pgha.systems.platforms import version_of
-from pgha.text import some
+from pgha.text import size, some
 
 READY = "the copy is ready"
 UNQUALIFIED = r'(function [^.(]+\(.*|(relation|type) "[^.]+"|operator) does not exist'
@@ -114,52 +114,65 @@ def restored(
     source: BackupSource, target: Target, name: str, title: str = "restore a copy"
 ) -> Iterator[Database]:
     """Yield a database as it was. The host removes the copy when this block or process ends."""
-    node = sessions.member(source.host)
-    recovery, folder = recovery_to(source, target), node.cluster.pgbackrest.restore_test_path
+    recovery = recovery_to(source, target)
+    copy, process = start(sessions.member(source.host), recovery, "open", name)
+    try:
+        wait_until_ready(process, copy, recovery, title)
+        with closing(copy.session):
+            prepare(copy)
+            yield copy
+    finally:
+        process.communicate()
+
+
+def start(node: Node, recovery: Recovery, action: str, name: str) -> tuple[Database, Any]:
+    """Start pgha-restore-test. The host removes the copy when the process's stdin is closed."""
+    folder = node.cluster.pgbackrest.restore_test_path
     for note in recovery.notes:
         tell(f"Warning: {note}.")
     programs, variables = node.platform.postgresql_bin, [*recovery.variables]
     if recovery.earlier:
         programs = at_version(node, recovery.earlier[0]).platform.postgresql_bin
         variables += [f"PGHA_BIN={programs}", "PGHA_ARCHIVE={}-{}".format(*recovery.earlier)]
-    words = ["env", "-u", "PGPORT", *variables, KEEP_RESERVE, folder, RESTORE_TEST, "open"]
+    words = ["env", "-u", "PGPORT", *variables, KEEP_RESERVE, folder, RESTORE_TEST, action]
     words += [recovery.settings, str(recovery.size), *recovery.backups]
-    copy = Database(Tools(node.name, programs), f"the copy on {node.name}", folder, 5432, name)
-    process: Any = copy.tools.start(f"echo {MARK}; exec {shlex.join(words)} 3<&0 2>&1")
-    try:
-        with step(title) as line:
-            line.detail = f"from backup {recovery.backups[0]}"
-            _wait_until_ready(process, node)
-        if name not in (databases := copy.neighbors()):
-            raise ClusterError(
-                f"there was no database {name} at the target",
-                f"Name one of {some(databases, 20)} with --database.",
-            )
-        with closing(copy.session):
-            _roll_back_prepared(copy.session)
-            yield copy
-    finally:
-        process.communicate()
+    tools = Tools(node.name, programs, ignores_interrupts=action == "lend")
+    copy = Database(tools, f"the copy on {node.name}", folder, 5432, name)
+    return copy, tools.start(f"echo {MARK}; exec {shlex.join(words)} 3<&0 2>&1")
 
 
-def _wait_until_ready(process: Any, node: Node) -> None:
-    lines = []
-    for raw in process.stdout:
-        lines.append(raw.decode(errors="replace").rstrip())
-        if lines[-1] == READY:
-            return
+def wait_until_ready(process: Any, copy: Database, recovery: Recovery, title: str) -> None:
+    lines, host = [], copy.tools.host
+    with step(title) as line:
+        line.detail = origin = f"from backup {recovery.backups[0]}"
+        for text in (raw.decode(errors="replace").rstrip() for raw in process.stdout):
+            if text == READY:
+                line.detail = origin
+                return
+            match text.split():
+                case ["progress", _, segments]:
+                    line.detail = f"WAL segment {segments} of about {recovery.segments}"
+                case ["progress", *used]:
+                    line.detail = f"{size(sum(map(int, used)) << 10)} of {size(recovery.size)}"
+                case _:
+                    lines.append(text)
     if lines and "usage:" in lines[-1]:
         raise ClusterError(
-            f"{node.name} has the scripts of an earlier version of pgha",
+            f"{host} has the scripts of an earlier version of pgha",
             "Run `pgha deploy --phases pgbackrest` first.",
         )
     reason = own_output(lines)[-LAST_LINES:] or [process.stderr.read().decode(errors="replace")]
-    raise ClusterError("\n    ".join([f"could not restore a copy on {node.name}", *reason]), HINT)
+    raise ClusterError("\n    ".join([f"could not restore a copy on {host}", *reason]), HINT)
 
 
-def _roll_back_prepared(session: Session) -> None:
-    """End the transactions that were prepared but not committed; they hold their locks."""
-    session.run(
+def prepare(copy: Database) -> None:
+    """Require the database, and end its prepared transactions, which hold their locks."""
+    if copy.name not in (databases := copy.neighbors()):
+        raise ClusterError(
+            f"there was no database {copy.name} at the target",
+            f"Name one of {some(databases, 20)} as the database.",
+        )
+    copy.session.run(
         "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts"
         " WHERE database = current_database() \\gexec\n"
     )

@@ -26,7 +26,7 @@ from operations.util.screen import say
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.postgres import session
-from pgha.procedures.restore.pitr import find_path
+from pgha.procedures.restore.pitr import find_path, segments_to
 from pgha.procedures.restore.targets import TARGET_HINT, Target, parse_target
 from pgha.procedures.upgrade.major import at_version
 from pgha.secrets import Secrets
@@ -52,6 +52,7 @@ class Recovery:
     + notes: what the copy does not include
     + earlier: for a target before a major upgrade, the version and the number of that database
     + variables: the environment that selects the repository
+    + segments: about how many it replays
     """
 
     settings: str
@@ -60,6 +61,7 @@ class Recovery:
     notes: tuple[str, ...] = ()
     earlier: tuple[int, int] | None = None
     variables: tuple[str, ...] = ()
+    segments: int = 0
 
 
 @dataclass(frozen=True)
@@ -96,6 +98,7 @@ def recovery_to(source: BackupSource, target: Target) -> Recovery:
         notes=(*abandoned(target, path, archive), *ignored(archive)),
         earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
         variables=tuple(source.variables),
+        segments=segments_to(target, path.backups[0], backups["backups"], archive, backups["now"]),
     )
 
 

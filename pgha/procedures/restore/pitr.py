@@ -203,6 +203,17 @@ def find_path(
     return RecoveryPath(earlier if target.kind in ("xid", "name") else earlier[:1], timeline)
 
 
+def segments_to(
+    target: Target, first: Backup, backups: Sequence[Backup], archive: Archive, now: float
+) -> int:
+    """Estimate the WAL segments from a backup to a target, assuming a steady rate of WAL."""
+    last = max(map(wal.segment_number, archive.segments), default=0) * wal.SEGMENT_BYTES
+    later = [(b.stop_time, b.stop_lsn) for b in backups if b.stop_time > first.stop_time]
+    time, lsn = min([*later, (now, last)])
+    share = ((target.timestamp or time) - first.stop_time) / max(time - first.stop_time, 1)
+    return int(max((target.lsn or lsn) - first.start_lsn, 0) * share) // wal.SEGMENT_BYTES + 1
+
+
 def could_reach(target: Target, backups: Sequence[Backup]) -> bool:
     """Return whether a target can belong to these backups; only times and labels show that."""
     if target.kind == "backup":

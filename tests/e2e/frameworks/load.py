@@ -11,4 +11,4 @@ def run(request, after_request=lambda: None):
         except Exception as error:
             print(type(error).__name__, str(error).partition("\n")[0], flush=True)
         after_request()
-        time.sleep(0.1)
+        time.sleep(0.25)

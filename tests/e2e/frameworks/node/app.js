@@ -11,7 +11,7 @@ async function load() {
         } catch (error) {
             console.log(error.message);
         }
-        await new Promise((resolve) => setTimeout(resolve, 100));
+        await new Promise((resolve) => setTimeout(resolve, 250));
     }
 }
 

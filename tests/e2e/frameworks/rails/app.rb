@@ -6,7 +6,7 @@ config = YAML.safe_load(ERB.new(File.read("from_manual.yml")).result)["productio
 config.delete("prepared_statements") if ENV["PREPARED"] == "yes" # they are Rails' default
 ActiveRecord::Base.establish_connection(config)
 if ARGV[0] # what `rails db:migrate` calls
-  ActiveRecord::MigrationContext.new("migrate").migrate(ARGV[0].to_i)
+  ActiveRecord::MigrationContext.new(ENV.fetch("MIGRATIONS", "migrate")).migrate(ARGV[0].to_i)
   exit
 end
 
@@ -20,5 +20,5 @@ loop do
   rescue StandardError => error
     puts "#{error.class} #{error.message.lines.first}"
   end
-  sleep 0.1
+  sleep 0.25
 end

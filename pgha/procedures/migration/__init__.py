@@ -1,0 +1,1 @@
+"""What `pgha try` has measured on a copy, and its report."""
