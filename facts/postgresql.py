@@ -144,7 +144,7 @@ class RoleLimits(Query[list[str] | None]):
 
     These are timeouts, and CONNECT on the database postgres, which hardening guides revoke from
     PUBLIC. A timeout that a role has of its own stays. This reads the server's files, since
-    pg_settings shows the superuser's own values.
+    pg_settings shows the superuser's own values. They also get back what a failover needs.
     """
 
     query = """
@@ -164,6 +164,15 @@ SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
     FROM own WHERE NOT rolsuper AND NOT EXISTS (
         SELECT FROM shared, aclexplode(datacl)
         WHERE grantee = own.oid AND privilege_type = 'CONNECT')
+    UNION SELECT format('ALTER ROLE %I LOGIN CONNECTION LIMIT -1 VALID UNTIL %L;',
+        rolname, 'infinity')
+    FROM own WHERE NOT rolcanlogin OR rolconnlimit <> -1 OR rolvaliduntil < 'infinity'
+    UNION SELECT 'ALTER ROLE replicator REPLICATION;'
+    FROM own WHERE rolname = 'replicator' AND NOT rolreplication
+    UNION SELECT format('GRANT EXECUTE ON FUNCTION %s TO rewind_user;', name)
+    FROM own, unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
+        'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) name
+    WHERE rolname = 'rewind_user' AND NOT has_function_privilege(own.oid, name, 'EXECUTE')
 ) AS statements (statement) WHERE NOT pg_is_in_recovery()
 """
 

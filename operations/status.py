@@ -12,7 +12,7 @@ from facts.gate import GateState
 from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
 from operations import operation, record, run
-from operations.findings import read_report, words
+from operations.findings import read_report, readiness, words
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
 from operations.pgbackrest import place
@@ -135,6 +135,18 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
     return lines
 
 
+def _failover(node: Node, reported: Sequence[PatroniMember]) -> list[str]:
+    """Return the members' last readiness test. After a change, it would be out of date."""
+    verdict = None if run.task().locks else readiness.verdict(node, reported, is_new=False)
+    if verdict is None:
+        return []
+    lines = ["", f"Failover: {verdict.summary}"]
+    lines += ["  " + "\n    ".join(wrapped(problem, WIDTH)) for problem in verdict.problems]
+    return lines + [
+        f"    {line}" for line in wrapped(f"HINT: {verdict.hint}", WIDTH) if verdict.hint
+    ]
+
+
 def _backlog(cluster: Cluster, reported: Sequence[PatroniMember]) -> list[str]:
     """Return when unarchived WAL fills the first disk, if it keeps growing as it has."""
     # Unless replicas archive, theirs is left over from their time as the primary.
@@ -160,6 +172,7 @@ def _lines(node: Node, reported: Sequence[PatroniMember], findings: Sequence[Fin
         f"Cluster {cluster.general.name}",
         "",
         *_members(cluster, reported, findings),
+        *_failover(node, reported),
         *_unusual(node, findings),
         *_backlog(cluster, reported),
         *_sites(cluster),
@@ -243,7 +256,8 @@ def _members(
         member = members.get(name)
         role = timeline = lag = ""
         if member and member.state != "unreachable":
-            role = (member.purpose or member.role).replace("_", " ").title()
+            purpose = cluster.host(name).is_dedicated and member.purpose  # a tag may be by hand
+            role = (purpose or member.role).replace("_", " ").title()
             timeline = str(member.timeline or "unknown")
             lag = "unknown" if member.lag is None else format_size(member.lag)
             lag = "" if role == "Leader" else lag

@@ -16,8 +16,12 @@ def load(table: str, content: str) -> None:
 
 def has_rule(table: str, word: str) -> bool:
     """Return whether a table still has its rules: `nft flush ruleset` removes them."""
+    return word in listing(table)
+
+
+def listing(table: str) -> str:
     succeeded, output = _call(f"list table {table}")
-    return succeeded and word in output
+    return output if succeeded else ""
 
 
 def run(commands: str) -> None:

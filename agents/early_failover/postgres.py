@@ -152,6 +152,24 @@ class Postgres:
                 time.sleep(0.06)
                 os.kill(pid, signal.SIGHUP)
 
+    def status(self) -> str:
+        """Return the status of the postmaster, such as "ready"; "" if it does not run."""
+        pid, status = self._postmaster()
+        return status or "starting" * bool(pid)
+
+    def is_replay_waiting(self) -> bool:
+        return bool(_children(self._postmaster()[0], b" startup .*waiting(?! for)"))
+
+    def end(self, title: bytes, number: signal.Signals, parent: int = 0) -> int:
+        """Signal some children of the postmaster or of another process, and return how many."""
+        ended = 0
+        for pid in _children(parent or self._postmaster()[0], title):
+            with suppress(OSError):
+                if self.data_dir.samefile(f"/proc/{pid}/cwd"):  # not of another server
+                    os.kill(pid, number)
+                    ended += 1
+        return ended
+
     def kill(self) -> None:
         """End a postmaster that is frozen, and so ignores all other signals."""
         pid, status = self._postmaster()

@@ -19,9 +19,9 @@ from .settings import Settings
 SECONDS, SILENT_SECONDS = 2.0, 4.0
 
 
-def beat(name: str, hang: Hang) -> Transaction:
+def beat(name: str, hang: Hang, unchecked: float = 0) -> Transaction:
     value = {"name": name, "cause": hang.cause and hang.cause.name, "seconds": hang.seconds}
-    return Transaction([], {PULSE: json.dumps(value)})
+    return Transaction([], {PULSE: json.dumps(value | {"unchecked": round(unchecked)})})
 
 
 class Listener:
@@ -46,6 +46,13 @@ class Listener:
         if pulse.get("name") != self._keys.primary:
             return Hang()
         return Hang(Cause.__members__.get(str(pulse.get("cause"))), integer(pulse.get("seconds")))
+
+    @property
+    def unchecked(self) -> int:
+        """Return for how many seconds the primary has got no health check of HAProxy."""
+        pulse = self._keys.document(PULSE)
+        is_current = pulse.get("name") == self._keys.primary and not self._is_silent
+        return integer(pulse.get("unchecked")) if is_current else 0
 
     def step(self) -> None:
         if self._is_silent:

@@ -16,7 +16,19 @@ from threading import Event, Thread
 
 from ..common.etcd import EtcdError
 from ..common.keys import LOCK, Key, Keys, integer
-from . import cancels, candidate, gate, nftables, pre_promote, probes, selftest, settings, status
+from ..common.mounts import restart_after_change
+from . import (
+    cancels,
+    candidate,
+    gate,
+    health_checks,
+    nftables,
+    pre_promote,
+    probes,
+    selftest,
+    settings,
+    status,
+)
 from .dcs import Dcs
 from .fence import Fence
 from .postgres import SENDER
@@ -53,6 +65,7 @@ class Service:
         repeat("the test of pre_promote", self.test_pre_promote, TEST_SECONDS)
         repeat("the guard against cancel requests", guard.step, cancels.POLL_SECONDS)
         repeat("the reserve for WAL", lambda: subprocess.call([ARCHIVE_OUTAGE]), BACKLOG_SECONDS)
+        repeat("the mounts", lambda: restart_after_change(self.settings.data_dir), TEST_SECONDS)
         self.voting.start()
         status.notify("READY=1")
         while True:
@@ -191,6 +204,6 @@ def main(is_early: bool, replaces_hanging: bool) -> None:
     try:
         Service(is_early, replaces_hanging).run()
     finally:  # only the fence outlasts the service
-        for table in (cancels.TABLE, probes.TABLE, selftest.TABLE):
+        for table in (cancels.TABLE, health_checks.TABLE, probes.TABLE, selftest.TABLE):
             with suppress(OSError, RuntimeError):
                 nftables.load(table, "")

@@ -9,8 +9,8 @@ from threading import Event
 
 from ..common.etcd import Etcd
 from ..common.keys import LOCK, Keys
-from . import patroni, probes, pulse, status, votes
-from .hangs import REPORTED_PART, Cause
+from . import blockers, health_checks, patroni, probes, pulse, status, votes
+from .hangs import REPORTED_PART, Cause, Hang
 from .selftest import SelfTest
 from .settings import Settings, split
 
@@ -34,13 +34,16 @@ class Voting:
         etcd_port = split(settings().etcd_endpoints[0])[1]
         self._prober = probes.Prober(settings().api_port, settings().port, etcd_port, wake)
         self._own = SelfTest(lambda: (settings(), self._newest), shown, replaces_hanging)
-        self._primary = pulse.Listener(settings)
+        self._primary, self._checks = pulse.Listener(settings), health_checks.HealthChecks(settings)
 
     def start(self) -> None:
         self._status.repeat(status.VOTES, self._follow_gate)
         self._status.repeat("the probes", self._prober.step)
         self._status.repeat("the self-test", self._own.step)
         self._status.repeat("the test of the primary", self._primary.step)
+        self._status.repeat("the count of health checks", self._checks.step, health_checks.SECONDS)
+        ending = blockers.Blockers(lambda: (self._settings(), self._newest))
+        self._status.repeat("the search for blockers", ending.step, blockers.POLL_SECONDS)
 
     def update(self, keys: Keys) -> None:
         self._newest, self._read = keys, time.monotonic()
@@ -82,6 +85,8 @@ class Voting:
             etcd.commit(votes.withdrawal(voter.name), keys)
         elif step is votes.Step.RELEASE and etcd.commit(votes.release(keys, voter), keys):
             reason = "no replica reaches it" if votes.is_lost(keys, voter) else "it hangs"
+            if voter.hang.cause is Cause.UNCHECKED:
+                print(f"{keys.leader} cannot work: {Cause.UNCHECKED.value}")
             print(f"released the leader lock of {keys.leader}: {reason}")
             etcd.revoke(keys[LOCK].lease)  # or its Patroni would take the lease for the lock
         elif step is votes.Step.CANCEL_SWITCHOVER and etcd.commit(votes.cancellation(), keys):
@@ -125,18 +130,25 @@ class Voting:
         voter = votes.Voter(
             settings.name, len(settings.members) - len(settings.dedicated) - 1,
             time.monotonic() - self._lock_since, self._prober.unreachable,
-            self._is_early and settings.has_gate, self._primary.hang,
+            self._is_early and settings.has_gate, self._hang_of_primary(keys),
             self._replaces_hanging and settings.has_gate, now=time.time(),
         )  # fmt: skip
         is_voting = votes.is_lost(keys, voter) or votes.is_hanging(keys, voter)
         is_fit = is_voting and self._own.is_steady
         return replace(voter, rank=patroni.rank(settings)) if is_fit else voter
 
+    def _hang_of_primary(self, keys: Keys) -> Hang:
+        # If this replica gets no health checks either, another primary would not help. Within the
+        # TTL, the primary's Patroni may just be restarting.
+        seconds = min(self._primary.unchecked, self._checks.reached)
+        return Hang(Cause.UNCHECKED, seconds) if seconds >= keys.ttl else self._primary.hang
+
     def _beat(self, keys: Keys) -> None:
         hang, has_failed = self._own.hang, self._primary.hang.cause
-        if hang.cause or has_failed or time.monotonic() - self._beaten >= pulse.SECONDS:
+        is_urgent = hang.cause or has_failed or abs(self._checks.missed - keys.ttl) < pulse.SECONDS
+        if is_urgent or time.monotonic() - self._beaten >= pulse.SECONDS:
             self._beaten = time.monotonic()
-            self._etcd.commit(pulse.beat(keys.primary, hang), keys)
+            self._etcd.commit(pulse.beat(keys.primary, hang, self._checks.missed), keys)
 
     def _state(self, keys: Keys, voter: votes.Voter) -> str:
         if votes.is_lost(keys, voter):

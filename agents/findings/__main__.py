@@ -3,6 +3,7 @@
 server   print the findings that need no session in each database, as JSON
 all      print all findings
 export   the service
+ready    print what this member lacks for the next failover, as JSON
 verify   verify all pages
 """
 
@@ -10,7 +11,7 @@ import json
 import sys
 from pathlib import Path
 
-from . import service, survey, verification
+from . import readiness, service, survey, verification
 from .model import SETTINGS, Settings
 
 
@@ -21,6 +22,8 @@ def main() -> None:
             print(json.dumps(survey.report(settings, scope == "all")))
         case ["export"]:
             service.run(settings)
+        case ["ready"]:
+            print(json.dumps(readiness.test(settings)))
         case ["verify"]:
             result = verification.verify(settings)
             if result.error:

@@ -6,6 +6,9 @@ PROGRAM, SETTINGS = "/usr/local/bin/pgha-findings", "/etc/pgha/findings.json"
 STATE = "/var/lib/pgha-pages"
 METRICS = "/run/pgha-findings/metrics"
 VERIFICATION = "pgha-verify-pages"
+# pgha-pg-rewind keeps both files while it runs. A reboot removes only the second.
+REWINDING = "/var/lib/pgha-early-failover/rewinding"
+REWINDING_SINCE_BOOT = "/run/postgresql/pgha-rewinding"
 STALE_CHANNEL = "pgha_stale"
 LEVELS = ("failed", "warning", "ok")
 
@@ -15,6 +18,7 @@ class Settings(NamedTuple):
 
     + declared: the cluster's roles and databases, for the queries
     + server, database: scripts for psql, by check; the latter run in each database of a primary
+    + failover: the paths and values that the readiness test expects
     """
 
     data_dir: str
@@ -26,6 +30,7 @@ class Settings(NamedTuple):
     server: dict[str, str]
     database: dict[str, str]
     has_metrics: bool = False
+    failover: dict[str, Any] = {}
 
 
 class Finding(NamedTuple):
@@ -52,3 +57,23 @@ class Report(NamedTuple):
     checks: list[str]
     findings: list[Finding]
     is_primary: bool = False
+
+
+READINESS = "/run/pgha-findings/readiness.json"
+READINESS_METRICS = "/run/pgha-findings/readiness-metrics"
+TAKE_OVER, FOLLOW, RETURN, ARCHIVE = STAGES = ("take over", "follow", "return", "archive")
+DEPLOY = "Run `pgha deploy`."
+
+
+class Unmet(NamedTuple):
+    """A need of the next failover that a member lacks. docs/readiness.md lists them.
+
+    + stage: what it could not do; RETURN is to follow after it was the primary
+    + peer: the other member, if the need concerns only that one
+    """
+
+    need: str
+    stage: str
+    problem: str
+    repair: str = DEPLOY
+    peer: str = ""

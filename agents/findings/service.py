@@ -1,18 +1,23 @@
-"""The service. Each part has a thread, and begins again after an error."""
+"""The service. Each part has a thread, and begins again after its end or an error."""
 
 import time
 from collections.abc import Callable
 from threading import Thread
 
-from . import metrics, stale
+from ..common import mounts
+from . import metrics, readiness, rewind, stale
 from .model import Settings
 
 RETRY_SECONDS = 20
 
 
 def run(settings: Settings) -> None:
-    for part in (stale.follow, *[metrics.export] * settings.has_metrics):
-        Thread(target=_repeat, args=(part, settings)).start()
+    parts: list[Callable[[Settings], None]] = [stale.follow, rewind.repair]
+    parts += [readiness.watch] * settings.failover["is_tested"]
+    parts += [metrics.export] * settings.has_metrics
+    for part in parts:
+        Thread(target=_repeat, args=(part, settings), daemon=True).start()
+    _repeat(lambda _: mounts.restart_after_change(settings.data_dir), settings)
 
 
 def _repeat(part: Callable[[Settings], None], settings: Settings) -> None:

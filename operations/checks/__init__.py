@@ -16,6 +16,7 @@ from operations.checks import (
     archive,
     backups,
     etcd,
+    failover,
     firewall,
     gate,
     hosts,
@@ -47,6 +48,10 @@ CHECKS = (
         unit="patroni", patience=patroni.patience,
     ),
     Check("gate", "postgres", "all", gate.collect, gate.evaluate, is_optional=True),
+    Check(
+        "failover", "postgres", "first", failover.collect, failover.evaluate,
+        is_optional=True, is_advisory=True,
+    ),
     Check("zone", "postgres", "first", placement.collect_zone, placement.zone, is_optional=True),
     Check("delay", "postgres", "all", placement.collect_delay, placement.delay, is_optional=True),
     Check("unfinished", "", "all", unfinished.collect, unfinished.evaluate, is_optional=True),

@@ -95,7 +95,7 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     evidence += f"{len(replicas)} of {expected} replicas streaming, lag {lag}"
     if synchronous:
         evidence += f", synchronous: {', '.join(synchronous)}"
-    if dedicated := [member.name for member in members if member.purpose]:
+    if dedicated := [member.name for member in cluster.postgres_members if member.is_dedicated]:
         evidence += f", dedicated: {', '.join(dedicated)}"
     if view["paused"] and not problems:
         return CheckResult(

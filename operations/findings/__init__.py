@@ -8,6 +8,7 @@ from pyinfra import host
 from pyinfra.api import StringCommand
 
 from agents import findings as agent
+from agents.early_failover.settings import PRE_PROMOTE
 from agents.findings.model import (
     PROGRAM,
     SETTINGS,
@@ -19,10 +20,11 @@ from agents.findings.model import (
 )
 from facts.findings import ClientAddresses, MemberFindings, Scope
 from operations import Commands, operation, run
+from operations.pgbackrest.hosts import SPOOL, push_configs
 from operations.util import files, programs, services
 from operations.util.files import Directory, File
 from operations.util.reading import read, read_if_up
-from pgha.cluster import SOCKET_DIR, Cluster, Node
+from pgha.cluster import ARCHIVE_PUSH, SOCKET_DIR, Cluster, Node
 from pgha.settings.databases import present
 from pgha.text import some
 
@@ -78,11 +80,26 @@ def program_files(node: Node) -> list[File]:
         server={name: files.render(f"findings/{name}.sql.j2") for name in OF_SERVER},
         database={name: files.render(f"findings/{name}.sql.j2") for name in OF_DATABASE},
         has_metrics=bool(node.cluster.monitors),
+        failover=_failover(node),
     )
     return [
         File(SETTINGS, json.dumps(settings._asdict(), indent=2) + "\n"),
         *programs.of(agent, PROGRAM),
     ]
+
+
+def _failover(node: Node) -> dict[str, Any]:
+    cluster, members = node.cluster, node.cluster.promotable_members
+    return {
+        "is_tested": node.host in members and len(members) > 1,
+        "patroni_config": node.platform.patroni_config,
+        "pre_promote": PRE_PROMOTE if cluster.has_gate else None,
+        "query": files.render("findings/readiness.sql.j2", push=ARCHIVE_PUSH),
+        "stanza": cluster.stanza,
+        "push": ARCHIVE_PUSH,
+        "push_configs": push_configs(cluster),
+        "directories": [SPOOL, "/tmp/pgbackrest"],  # noqa: S108  # it has the locks
+    }
 
 
 def _declared(cluster: Cluster) -> dict[str, Any]:

@@ -39,6 +39,8 @@ def written_directories(node: Node) -> list[str]:
 @operation("Export what stops applications")
 def export_findings(node: Node) -> Commands:
     yield from textfiles.link(node, "findings", model.METRICS)
+    if node.cluster.promotable_members[1:] and not node.host.is_dedicated:
+        yield from textfiles.link(node, "readiness", model.READINESS_METRICS)
 
 
 @operation("Export which disks the cluster uses")

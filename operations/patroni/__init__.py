@@ -43,6 +43,9 @@ def deploy(node: Node, secrets: Secrets) -> None:
     early_failover.start(node=node, secrets=secrets)
     site.start(node=node, secrets=secrets)  # or remove it, now that Patroni does not call it
     limits.exempt_roles(node=node)
+    members.restore_access_rules(node=node)
+    findings.install(node=node)  # a switchover runs its readiness test
+    findings.start(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)
     if is_first and node.cluster.preferred_members:
@@ -51,6 +54,4 @@ def deploy(node: Node, secrets: Secrets) -> None:
     if is_first:
         pools.renew(node=node)
     record.save_objects(node=node)
-    findings.install(node=node)
-    findings.start(node=node)
     failover_slots.wait_copied(node=node)

@@ -19,6 +19,7 @@ from facts.postgresql import AlteredParameters
 from facts.services import LastError
 from facts.together import Request
 from operations import Commands, operation, pools, run
+from operations.findings import readiness
 from operations.patroni import failover_slots
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT, UNIT, wait_for_member
 from operations.util.errors import refuse_or_skip
@@ -28,7 +29,7 @@ from operations.util.wait import Seen, look_at, retry, wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements
-from pgha.safety import PatroniMember, leader, next_restart, switchover_candidate
+from pgha.safety import PatroniMember, leader, next_restart, promotable, switchover_candidate
 from pgha.systems.logs import Cause
 from pgha.systems.platforms import Platform
 
@@ -157,7 +158,7 @@ def restart_pending(node: Node) -> Commands:
             # Without --pending, which relies on flags in etcd that are up to a loop old.
             command = patronictl(node.platform, "restart --force", scope, name)
         else:
-            candidate = switchover_candidate(_with_slots(node, members)).name
+            candidate = _successor(node, members)
             progress = f"switching over from {member.name} to {candidate}"
             command = switchover_command(node, member.name, candidate)
         yield from stopping(node, member, progress, command)
@@ -199,6 +200,14 @@ def due_restarts(
             member = replace(member, pending_restart=True)
         kept.append(member)
     return kept, causes
+
+
+def _successor(node: Node, members: list[PatroniMember]) -> str:
+    candidates = [each for each in promotable(_with_slots(node, members)) if not each.is_leader]
+    if state.is_executing and candidates:
+        ready = readiness.require(node, members, [each.name for each in candidates])
+        candidates = [each for each in candidates if each.name in ready]
+    return switchover_candidate(candidates).name
 
 
 def _with_slots(node: Node, members: list[PatroniMember]) -> list[PatroniMember]:

@@ -12,7 +12,7 @@ from pgha.cluster import Node
 ROLES = [*postgresql.SYSTEM_ROLES, USER]
 
 
-@operation("Exempt the cluster's own roles from limits")
+@operation("Restore the privileges of the cluster's own roles")
 def exempt_roles(node: Node) -> Commands:
     """Exempt the roles that copy backups, write checkpoints and replicate. Only the primary acts.
 

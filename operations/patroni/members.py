@@ -9,10 +9,12 @@ from pyinfra.api import QuoteString, StringCommand
 
 from agents.early_failover import fence
 from agents.early_failover.settings import PRE_PROMOTE
+from agents.findings.model import REWINDING, REWINDING_SINCE_BOOT
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
 from facts.postgresql import ProcessedBytes
+from facts.readiness import AccessRules
 from operations import Commands, operation, packages
 from operations.patroni import early_failover, site, wal_directory
 from operations.util import files
@@ -95,6 +97,16 @@ def configure(node: Node, secrets: Secrets) -> Commands:
     )
 
 
+@operation("Restore pg_hba.conf")
+def restore_access_rules(node: Node) -> Commands:
+    """Let Patroni write the file again after a manual change."""
+    rules = read(AccessRules, data_dir=node.cluster.postgresql.data_dir)
+    if rules is None or rules == [*pg_hba(node.cluster)]:
+        host.noop("it has the rules of the settings")
+    else:
+        yield StringCommand(f"systemctl reload {UNIT}")
+
+
 @operation("Wait until this member is healthy")
 def wait_healthy(node: Node) -> None:
     """Wait until this member is the primary or streams from it."""
@@ -164,7 +176,8 @@ def desired_files(node: Node, secrets: Secrets, has_service: bool) -> list[File 
     cluster = node.cluster
     key = f"{cluster.key_prefix}leader"
     wait_new_leader = files.render("patroni/pgha-wait-new-leader.j2", etcdctl=ETCDCTL, key=key)
-    pg_rewind = files.render("patroni/pgha-pg-rewind.j2", bin=node.platform.postgresql_bin)
+    programs, marks = node.platform.postgresql_bin, (REWINDING, REWINDING_SINCE_BOOT)
+    pg_rewind = files.render("patroni/pgha-pg-rewind.j2", bin=programs, marks=marks)
     return [
         Directory(cluster.postgresql.data_dir, "postgres", "postgres", "700"),
         *wal_directory.desired_files(node),

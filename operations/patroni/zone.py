@@ -6,6 +6,7 @@ Later deploys leave it where a failover or an administrator has put it.
 from pyinfra import host, state
 
 from operations import Commands, operation, record, run
+from operations.findings import readiness
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import (
     look_at_members,
@@ -47,6 +48,8 @@ def move_primary(node: Node) -> Commands:
         lambda: bool(candidate()), failover_slots.COPIED_SECONDS, LOOK_HINT,
         look=lambda: look_at_members(cluster),
     )  # fmt: skip
-    old, new = plan_switchover(read_members(cluster) or [], candidate(), cluster.verify.max_lag_mib)
+    members = read_members(cluster) or []
+    old, new = plan_switchover(members, candidate(), cluster.verify.max_lag_mib)
+    readiness.require(node, members, [new.name])
     progress = f"switching over from {old.name} to {new.name}"
     yield from stopping(node, old, progress, switchover_command(node, old.name, new.name))

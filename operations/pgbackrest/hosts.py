@@ -24,7 +24,6 @@ from pgha import sites
 from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
-from pgha.settings.repositories import MAIN
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 
 CONFIG, SPOOL = "/etc/pgbackrest.conf", "/var/spool/pgbackrest"
@@ -141,7 +140,7 @@ def key_files(cluster: Cluster, secrets: Secrets) -> list[File]:
 @operation("Share the backups among the members")
 def configure_sharing(node: Node, secrets: Secrets) -> Commands:
     """Install what replaces a repository host: turns at the jobs, and a claim on the stanza."""
-    config = f"{PUSH_CONFIG}-{MAIN}.conf" if node.cluster.pgbackrest.repositories else CONFIG
+    config = push_configs(node.cluster)[0]
     desired = [*turns.desired_files(node, secrets), *claim.desired_files(node.cluster, config)]
     yield from services.apply(claim.UNIT, desired, [claim.UNIT_FILE], reload="true")
 
@@ -240,6 +239,12 @@ def _database_config(
     return _render(DATABASE_CONF, node, numbers=numbers, own=own, spool=spool, lock=lock)
 
 
+def push_configs(cluster: Cluster) -> list[str]:
+    """Return the configuration with which a member archives to each repository."""
+    names = [each.name for each in cluster.pgbackrest.all_repositories]
+    return [f"{PUSH_CONFIG}-{name}.conf" for name in names] if names[1:] else [CONFIG]
+
+
 def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
     """Return the archive_command's files: a queue for each repository if there are several."""
     desired: list[File | Directory] = []
@@ -248,15 +253,14 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
         # Named after the repository: its number may change while segments are queued.
         spool, lock = f"{SPOOL}/{repository.name}", f"{SOCKET_DIR}/pgbackrest-{repository.name}"
         config = _database_config(node, secrets, [number], spool, lock)
-        path = f"{PUSH_CONFIG}-{repository.name}.conf"
+        path = push_configs(node.cluster)[number - 1]
         mode = "600" if node.takes_backups else "640"  # see `private`
         desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
-    configs = [item.path for item in desired if isinstance(item, File)]
     script = files.render(
         "pgbackrest/pgha-pgbackrest-push.j2",
         stanza=node.cluster.stanza,
         site_slot=sites.SLOT if node.cluster.other else "",
-        configs=configs or [CONFIG],
+        configs=push_configs(node.cluster),
         claim=claim.script(node.cluster),
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         socket_dir=SOCKET_DIR,

@@ -16,6 +16,7 @@ from facts.postgresql import (
     RestartParameters,
     StoredVerifiers,
 )
+from facts.readiness import AccessRules
 from facts.ssh import SshKeys
 from facts.tls import Handshakes, ServiceCertificates, TrustedServers
 from facts.together import Request
@@ -88,6 +89,7 @@ def _of_postgresql(node: Node) -> list[Request]:
         (PatroniCluster, rest_api),
         dynamic_config.applied_request(node),
         limits.request(node),
+        (AccessRules, {"data_dir": cluster.postgresql.data_dir}),
     ]
     if run.first_of(cluster.postgres_members):
         requests += [

@@ -16,6 +16,7 @@ from facts.etcd import EtcdValue
 from facts.patroni import PatroniConfig
 from facts.postgresql import MissingLibraries
 from operations import Commands, haproxy, operation, pools, postgresql, preflight, run
+from operations.findings import readiness
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
 from operations.patroni.members import LOOK_HINT
@@ -28,7 +29,14 @@ from operations.util.screen import say, warn
 from operations.util.wait import wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError, NotReady
-from pgha.safety import PatroniMember, leader, plan_switchover, switchover_candidate, without_copy
+from pgha.safety import (
+    PatroniMember,
+    leader,
+    plan_switchover,
+    promotable,
+    switchover_candidate,
+    without_copy,
+)
 from pgha.secrets import Secrets
 from pgha.sql import literal
 from pgha.tasks import command
@@ -133,6 +141,11 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
         host.noop("done by another host")
         return
     old, new = _plan(node, candidate)
+    members = read_members(cluster) or []
+    others = [m.name for m in promotable(members) if m.name != old.name and not candidate]
+    ready = readiness.require(node, members, [new.name, *others])
+    if new.name not in ready:
+        old, new = _plan(node, ready[0])
     with pools.away_from(node, old, DRAIN_SECONDS, must_pause=True):
         say(f"switching over from {old.name} to {new.name}")
         request = _request()

@@ -25,7 +25,10 @@ INPUTS = {
         "PG_VERSION", "postmaster.pid", "standby.signal", "backup_label", "backup_label.old",
         "global/pg_control", "pg_wal", "pg_wal/archive_status", "pg_wal/{}.history", "pg_tblspc",
     ],
-    "kernel": ["/proc", "/proc/net/tcp", "/proc/{}", "/proc/{}/comm", "cmdline", "io", "status"],
+    "kernel": [
+        "/proc", "/proc/net/tcp", "/proc/{}", "/proc/{}/comm", "cmdline", "io", "status",
+        "/proc/{}/cwd", "/proc/1/mountinfo",
+    ],
     "key": [
         "leader", "sync", "config", "failover", "members/", "pulse", "early-failover/",
         "gate/primary", "gate/passed", "gate/reports/", "gate/refusal", "gate/replacements",

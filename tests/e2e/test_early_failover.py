@@ -14,7 +14,7 @@ import pytest
 
 from chaos import clients, disks, invariants, steps
 from operations.patroni.early_failover import UNIT
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, prometheus, states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control
 
@@ -177,16 +177,21 @@ def switch_over(primary: str) -> None:
     steps.switch_over(bed.TARGET, [next(node for node in bed.NODES if node != primary)])
 
 
+def back_up(_: str) -> None:
+    bed.on("pgbackrest", "systemctl start pgbackrest-backup@diff", timeout=deadlines.DEPLOY)
+
+
 def rolling_deploy(_: str) -> None:
     for parameters in ('{"max_files_per_process": 1001}', "{}"):
         bed.deploy("--data", "phases=patroni", "--data", f"postgresql_parameters={parameters}")
 
 
 @pytest.mark.long
-def test_disturbances_cause_no_vote(cluster: None, tmp_path) -> None:
+def test_disturbances_cause_no_vote_and_no_alert(tmp_path) -> None:
+    states.enter(states.MONITORED)
     disks.provide(bed.TARGET)
     began, counts = time.time(), Counter[str]()
-    harmless = [lose_packets, slow_disk, lose_packets, overload, stall_disk, restart]
+    harmless = [lose_packets, slow_disk, lose_packets, overload, stall_disk, restart, back_up]
     plan = replace(control.load_plan(bed.NAME), nodes={}, read=None)
     with clients.load(plan, tmp_path / "observations.jsonl") as result:
         while not counts or time.time() < began + 60 * MINUTES:
@@ -200,3 +205,7 @@ def test_disturbances_cause_no_vote(cluster: None, tmp_path) -> None:
     print(f"{(time.time() - began) / 60:.0f} minutes: {dict(counts)}")
     assert logged(began, "voted") == []
     assert invariants.lost_writes(result.writes, result.stored) == []
+    period = f"[{time.time() - began:.0f}s]"
+    assert len(prometheus.query(f"max by (host) (max_over_time(pgha_failover_ready{period}))")) == 3
+    alerts = 'ALERTS{alertname=~"Failover.*", alertstate="firing"}'
+    assert not prometheus.query(f"max_over_time({alerts}{period})")

@@ -26,7 +26,10 @@ pytestmark = pytest.mark.long
 # Four exporters of hosts and services on each database host, and three on each HAProxy host.
 TARGETS = 4 * len(bed.NODES) + 3 * 2 + 1
 # Without a fault, these metrics have no value, so Prometheus does not store their names.
-OF_FAULTS = {"pgha_finding", "pgha_gate_blocked", "pgha_member_hangs"}
+OF_FAULTS = {
+    "pgha_failover_need", "pgha_finding", "pgha_gate_blocked", "pgha_gate_failing",
+    "pgha_member_hangs", "pgha_member_slow",
+}  # fmt: skip
 
 
 @pytest.fixture(scope="module")

@@ -12,7 +12,6 @@ parentheses:
                  has_ordinary_postgres and in_container (false) change the node. In upgrades, plan
                  is fact_values.MAJOR_PLAN, and step has the fields of a HostStep on this host.
     options:     what the run is given with `--data`, such as {restarts: later} ({})
-    refused:     the error of a switchover that was refused earlier in the run
     requested:   the fields of a switchover that was requested earlier in the run
     untried:     the hosts whose logins or ports have to be tried ([])
     executing:   false while pyinfra prepares operations, or with --dry (true)
@@ -48,7 +47,8 @@ from pyinfra_testing.util import get_command_string  # type: ignore[import-untyp
 from facts import DOWN
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
-from operations import firewall
+from operations import firewall, pools
+from operations.findings import readiness
 from operations.packages.dnf import IMPORT_KEY
 from operations.procedures import switchover
 from operations.run import print_reports
@@ -74,7 +74,7 @@ PLATFORMS = {
 NODE_VALUES = {"cores", "has_ordinary_postgres", "in_container", "ssh_port"}
 KEYS = {
     "cluster", "host", "platform", "arguments", "executing", "diff", "active", "facts", "peers",
-    "commands", "noop", "logs", "refuses", "refused", "requested", "untried", "options",
+    "commands", "noop", "logs", "refuses", "requested", "untried", "options",
 }  # fmt: skip
 
 
@@ -153,6 +153,9 @@ class FakeHost:
             "AptEffects": {},
             "DnfEffects": {},
             "OtherFirewall": "",
+            **dict.fromkeys(("PoolAction", "PoolerRows", "Checkpoint")),
+            "UnmetNeeds": [],
+            "FailedLogins": {},
         }
         # Read only while an operation waits.
         waiting = {"PatroniCluster": None, "LastError": Cause(), "ProcessedBytes": 0}
@@ -286,12 +289,12 @@ def _fake_pyinfra(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> 
         patches.callback(DOWN.clear)
         firewall._untried().update(case.get("untried", []))
         logins._untried().update(case.get("untried", []))
-        if "refused" in case:
-            switchover._request().refusal = ClusterError(case["refused"], "See `patronictl list`.")
         vars(switchover._request()).update(case.get("requested", {}))
         for name, module in list(sys.modules.items()):
             if name.startswith("operations.") and hasattr(module, "wait_until"):
                 patches.enter_context(patch.object(module, "wait_until", _wait_a_few_times))
+        for module in (pools, readiness):
+            patches.enter_context(patch.object(module, "within", lambda ready, _: ready()))
         yield
 
 

@@ -31,11 +31,13 @@ from facts.sites import Sites
 from operations import checks, run, sessions
 from operations.procedures import accidents, drill, put_back
 from operations.procedures.importing import actions
+from operations.procedures.sandbox import look, migration
 from operations.util import other_site
 from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.deploy.membership import ListedHost
 from pgha.deploy.record import Record
+from pgha.procedures.migration.report import Report
 from pgha.procedures.states import Work
 from pgha.procedures.upgrade import trial_report
 from pgha.procedures.upgrade.major import MajorPlan, UpgradeState
@@ -119,7 +121,7 @@ class Simulation:
         if name in (*self.down, *self.stopped):
             return PatroniMember(PREFIX + name, "replica", "unreachable")
         if name == self.primary:
-            return replace(member, role="leader", state="running")
+            return replace(member, role="leader", state="running", replayed=None)
         alone = replace(member, role="replica", state="in archive recovery")
         return member if self.primary else alone
 
@@ -136,6 +138,16 @@ class Simulation:
 
     def WalDisk(self, _: str, **__: Any) -> None:
         return None
+
+    def UnmetNeeds(self, _: str, **__: Any) -> list[Any]:
+        return []
+
+    PoolerRows = UnmetNeeds
+    Checkpoint = AccessRules = FailedLogins = WalDisk
+
+    def PoolAction(self, host: str, action: str) -> bool:
+        self.note(host, action)
+        return True
 
     def OpenImports(self, _: str, **__: Any) -> dict[str, bool]:
         return dict.fromkeys(self.imports, False)
@@ -386,6 +398,8 @@ def _replace_sessions(simulation: Simulation) -> None:
     for name in ("begin", "show", "move_writes", "finish"):
         setattr(actions, name, note)
     accidents.show = put_back.restore = note  # type: ignore[assignment]
+    look.psql, migration.of_command = note, note  # type: ignore[assignment]
+    migration.measure = lambda *_: Report("app", note(), [])
     vars(looking)["explain"] = note
     drill._run_trials = lambda *_: note() or []
     # After an adoption, `pgha` becomes a deploy.

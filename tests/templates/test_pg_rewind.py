@@ -44,7 +44,9 @@ def rewind(old, new):
     journal = old.home / "systemd-cat"
     journal.write_text("#!/bin/sh\ncat\n")
     journal.chmod(0o755)
-    script = files.render("patroni/pgha-pg-rewind.j2", bin=old.bin)
+    script = files.render(
+        "patroni/pgha-pg-rewind.j2", bin=old.bin, marks=[old.home / "a", old.home / "b"]
+    )
     source = f"host={new.home} port={new.port}"
     return subprocess.run(
         ["sh", "-c", script, "sh", "--no-sync", "-D", old.data, "--source-server", source],

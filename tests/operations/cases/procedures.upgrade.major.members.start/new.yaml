@@ -18,6 +18,7 @@ commands:
 - write /var/lib/pgha-upgrade/agents/common/files.py root:root 644
 - write /var/lib/pgha-upgrade/agents/common/formats.py root:root 644
 - write /var/lib/pgha-upgrade/agents/common/keys.py root:root 644
+- write /var/lib/pgha-upgrade/agents/common/mounts.py root:root 644
 - write /var/lib/pgha-upgrade/agents/common/patroni.py root:root 644
 - write /var/lib/pgha-upgrade/agents/upgrade/__init__.py root:root 644
 - write /var/lib/pgha-upgrade/agents/upgrade/__main__.py root:root 644

@@ -1,0 +1,22 @@
+"""Re-create a replica whose host has stopped during pg_rewind: its files are of two servers."""
+
+from pathlib import Path
+
+from .member import Member, error_of
+from .model import REWINDING, REWINDING_SINCE_BOOT, Settings
+
+
+def repair(settings: Settings) -> None:
+    if not Path(REWINDING).exists() or Path(REWINDING_SINCE_BOOT).exists():
+        return
+    member = Member(settings)
+    leaders = (each for each in member.members if each["role"].endswith("leader"))
+    running = [each["name"] for each in leaders if each["state"] in ("running", "streaming")]
+    if not running or member.status.get("pause"):  # keep the data while there may be no other
+        return
+    if member.name not in running:  # otherwise, a restore has replaced that data
+        print("re-creating this replica: its host has stopped during pg_rewind")
+        config, scope = member.expected["patroni_config"], member.gate["patroni"]["scope"]
+        if error := error_of("patronictl", "-c", config, "reinit", "--force", scope, member.name):
+            raise RuntimeError(error)
+    Path(REWINDING).unlink()

@@ -1,0 +1,87 @@
+"""Run the readiness test of all members, for the status, the check and a switchover."""
+
+import shlex
+from collections.abc import Sequence
+
+import gevent
+
+from agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
+from agents.findings.needs import NETWORK
+from facts.readiness import FailedLogins, UnmetNeeds
+from operations import run
+from operations.util.reading import read_if_up
+from operations.util.wait import within
+from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.hosts import Host
+from pgha.procedures import readiness
+from pgha.safety import PatroniMember
+from pgha.tasks import command
+from pgha.tls import PATRONI_CURL, ServiceIdentity
+
+PATIENT_SECONDS = 15  # for a member that has just started
+
+
+def verdict(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readiness.Verdict | None:
+    """Return whether a failover would work; None if there can be none, or if it is due now."""
+    members = [each for each in members if not node.cluster.host(each.name).is_dedicated]
+    return readiness.verdict(members, _test(node, members, is_new)) if members[1:] else None
+
+
+def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[str]) -> list[str]:
+    """Return the candidates to which a switchover would work; raises ClusterError without one."""
+    old = next(member.name for member in members if member.is_leader)
+    found = dict[str, readiness.Needs]()
+
+    def has_candidate() -> bool:
+        needs = _test(node, members, is_new=True)
+        found.update({name: readiness.obstacles(needs, old, name) for name in candidates})
+        return not all(found.values())
+
+    if not within(has_candidate, PATIENT_SECONDS):
+        problems, hint = readiness.describe(found[candidates[0]])
+        raise ClusterError(
+            "\n  ".join([f"cannot switch over to {candidates[0]}", *problems]),
+            f"{hint} `{command('switchover', force='yes')}` skips this test.",
+        )
+    return [name for name in candidates if not found[name]]
+
+
+def _test(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readiness.Needs:
+    cluster, healthy = node.cluster, {member.name for member in members if member.is_healthy}
+    tested = [each for each in cluster.promotable_members if each.name in healthy]
+    own = {
+        m.name: gevent.spawn(read_if_up, UnmetNeeds, m.name, True, is_new=is_new) for m in tested
+    }
+    others = [each for each in cluster.hosts if each.name in run.active_hosts()]
+    logins = [gevent.spawn(_log_in, node, each, tested) for each in others]
+    needs = {name: [*found] for name, each in own.items() if (found := each.get()) is not None}
+    for name, unmet in (pair for each in logins for pair in each.get().items()):
+        needs.setdefault(name, []).append(unmet)
+    return needs
+
+
+def _log_in(node: Node, source: Host, members: Sequence[Host]) -> dict[str, Unmet]:
+    """Try the ways to the members that only another host can try."""
+    cluster, identity = node.cluster, ServiceIdentity("pgbouncer", source.name)
+    if source.is_haproxy:
+        login = shlex.quote(
+            f"port={cluster.postgresql.port} dbname=postgres {cluster.server_verification}"
+            f" connect_timeout=5 sslcert={identity.certificate} sslkey={identity.key}"
+        )
+        user, need, stage = "pgbouncer", "clients", TAKE_OVER
+        commands = {
+            each.name: f"{PATRONI_CURL} -So /dev/null {cluster.rest_url(each)}/liveness"
+            f" && {node.platform.psql} -Xwc '' -h {each.address} {login}"
+            for each in members
+        }
+    elif source.is_repository and cluster.pgbackrest.transport == "ssh":
+        user, need, stage = "postgres", "backup", ARCHIVE
+        commands = {m.name: f"timeout 15 ssh -no LogLevel=error {m.address} true" for m in members}
+    else:
+        return {}
+    errors = read_if_up(FailedLogins, source.name, True, user=user, commands=commands) or {}
+    return {
+        name: Unmet(need, stage, f"{source.name} cannot connect to it: {error}", NETWORK)
+        for name, error in errors.items()
+    }

@@ -1,0 +1,88 @@
+"""Whether the next failover would work. The alert FailoverWouldFail has the same rules."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Literal, NamedTuple
+
+from agents.findings.model import ARCHIVE, DEPLOY, FOLLOW, RETURN, TAKE_OVER, Unmet
+from pgha.safety import PatroniMember, leader
+from pgha.text import listed, printable
+
+Needs = Mapping[str, Sequence[Unmet]]
+"""By member; one that was not tested is missing."""
+
+SHOWN = 4
+EFFECTS = {
+    TAKE_OVER: "could not take over", FOLLOW: "could not follow a new primary",
+    RETURN: "could not return after a failover", ARCHIVE: "could not be backed up as the primary",
+}  # fmt: skip
+
+
+class Verdict(NamedTuple):
+    level: Literal["ok", "warning", "failed"]
+    summary: str
+    problems: Sequence[str] = ()
+    hint: str = ""
+
+
+def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
+    """Return the verdict for the promotable members, or None without a primary."""
+    if not (primary := leader(members)):
+        return None
+    if primary.is_paused:
+        return Verdict(
+            "warning", "off, since Patroni is paused", (), "Run `pgha patronictl resume`."
+        )
+    healthy = [member.name for member in members if member.is_healthy]
+    needs = {**needs, **{each.name: [_down(each)] for each in members if not each.is_healthy}}
+
+    def can(name: str, *stages: str) -> bool:
+        return all(each.stage not in stages for each in needs.get(name, ()))
+
+    candidates = [name for name in healthy if name != primary.name and can(name, TAKE_OVER)]
+    followers = [name for name in healthy if can(name, FOLLOW, RETURN * (name == primary.name))]
+    problems, hint = describe(needs)
+    if not candidates:
+        return Verdict("failed", "not ready, no member could take over", problems, hint)
+    takes_over = f"{' or '.join(candidates)} would take over"
+    if not any(follower != candidate for follower in followers for candidate in candidates):
+        return Verdict("failed", f"not ready, {takes_over} without a replica", problems, hint)
+    if not any(can(name, ARCHIVE) for name in candidates):
+        return Verdict("failed", f"not ready, {takes_over} without backups", problems, hint)
+    if untested := [name for name in healthy if name not in needs]:
+        problems.append(f"the readiness test did not run on {listed(untested)}")
+    if problems:
+        return Verdict("warning", f"at risk, {takes_over}", problems, hint or DEPLOY)
+    return Verdict("ok", f"ready, {takes_over}")
+
+
+def _down(member: PatroniMember) -> Unmet:
+    repair = 'See "A replica does not stream" in docs/failover.md.'
+    return Unmet("streaming", TAKE_OVER, f"it is {member.state}", repair)
+
+
+def obstacles(needs: Needs, old: str, new: str) -> dict[str, list[Unmet]]:
+    """Return what a switchover would make worse. It loses no host, and needs no election."""
+    lacking = {each.need for each in needs.get(old, ()) if each.stage == ARCHIVE}
+    lacking |= {"clients"} & {each.need for each in needs.get(old, ())}
+
+    def matters(name: str, each: Unmet) -> bool:
+        if name == new:
+            is_known = each.need in ("quorum", "peers", *lacking)
+            return each.need == "files" or (each.stage in (TAKE_OVER, ARCHIVE) and not is_known)
+        return each.stage in (FOLLOW, RETURN * (name == old)) and each.peer in ("", new)
+
+    found = {name: [each for each in own if matters(name, each)] for name, own in needs.items()}
+    return {name: own for name, own in found.items() if own}
+
+
+def describe(needs: Needs) -> tuple[list[str], str]:
+    """Return a line for each of the worst problems, and how to repair them."""
+    names = defaultdict[Unmet, list[str]](list)
+    for name, own in sorted(needs.items()):
+        for each in dict.fromkeys(own):
+            names[each].append(name)
+    worst = sorted(names, key=lambda each: [*EFFECTS].index(each.stage))[:SHOWN]
+    lines = [f"{listed(names[u])} {EFFECTS[u.stage]} ({u.need}): {u.problem}" for u in worst]
+    lines += [f"and {len(names) - SHOWN} more"] * (len(names) > SHOWN)
+    return [*map(printable, lines)], printable(" ".join(dict.fromkeys(u.repair for u in worst)))

@@ -1,0 +1,3 @@
+facts:
+  AccessRules: [local all all trust]
+commands: [systemctl reload patroni.service]
