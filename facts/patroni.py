@@ -180,6 +180,22 @@ def _lsn(answer: dict[str, Any], key: str) -> int:
     return int((answer.get("xlog") or {}).get(key) or 0)
 
 
+class RunningVersions(_RestApi[dict[str, str]]):
+    """Return the versions of PostgreSQL and Patroni that run on a member."""
+
+    default = dict
+
+    @override
+    def command(self, url: str) -> StringCommand:
+        return StringCommand(PATRONI_CURL, QuoteString(f"{url}/patroni"), "2>/dev/null || true")
+
+    @override
+    def process(self, output: list[str]) -> dict[str, str]:
+        answer = json.loads("\n".join(output))
+        postgresql = "{}.{}".format(*divmod(answer.get("server_version", 0), 10000))
+        return {"postgresql": postgresql, "patroni": answer["patroni"]["version"]}
+
+
 class PrimaryTimeline(_RestApi[dict[str, int]]):
     """Return the timeline of this member by its system identifier, if it is the primary.
 

@@ -84,6 +84,11 @@ def _data() -> dict[str, str]:
     return dict(item.partition("=")[::2] for item in command_line.get("data", ()))
 
 
+def is_given(name: str, value: str) -> bool:
+    """Return whether the command line has this value, and not only the settings."""
+    return _data().get(name) == value
+
+
 def tasks() -> list[Task]:
     """Return the tasks that the command line names."""
     if "task" in command_line:

@@ -1,5 +1,6 @@
 """The cluster on one screen: its members, how to connect, the last backup, and what has changed."""
 
+import json
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from urllib.parse import quote
@@ -9,7 +10,7 @@ from pyinfra import host, inventory, state
 from agents.findings.model import Report
 from facts.archive import WalDisk, WalRoom
 from facts.gate import GateState
-from facts.patroni import PatroniStatus
+from facts.patroni import PatroniStatus, RunningVersions
 from facts.pgbackrest import PgbackrestInfo
 from operations import operation, record, run
 from operations.findings import read_report, readiness, words
@@ -26,7 +27,7 @@ from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
 from pgha.procedures.states import Finding
-from pgha.safety import PatroniMember
+from pgha.safety import PatroniMember, leader
 from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
 from pgha.sites import site_report
@@ -77,6 +78,9 @@ def print_status(node: Node, after_deploy: bool = False, findings: Sequence[Find
         changes = ["", *changes_table(_changes()), *_next_step()] if is_last else []
         needed = _deployed_members(members) if is_last else set()
         reported = _read_members(cluster, needed) if members else []
+        if run.task().name == "status" and run.is_given("verify_format", "json"):
+            run.report(json.dumps(_document(node, reported, findings), indent=2))
+            return
         lines = (
             _lines(node, reported, findings) if members else [*unknown, *_unusual(node, findings)]
         )
@@ -112,6 +116,36 @@ def _read_members(cluster: Cluster, needed: set[str]) -> list[PatroniMember]:
 
 def _unreachable(reported: Sequence[PatroniMember], needed: set[str]) -> list[str]:
     return sorted(needed - {member.name for member in reported if member.state != "unreachable"})
+
+
+def _document(
+    node: Node, reported: Sequence[PatroniMember], findings: Sequence[Finding]
+) -> dict[str, object]:
+    """Return the status for `--json`."""
+    cluster, primary = node.cluster, leader(reported)
+    verdict = readiness.verdict(node, reported, is_new=False)
+    problems = [
+        *(each.problem for each in findings),
+        *(f"{name} is down: {reason}" for name, reason in connection.down().items()),
+        *(f"{each.name} is {each.state}" for each in reported if not each.is_healthy),
+        *words.summary(_reports(), lambda each: each.level == "failed").problems.splitlines(),
+        *(line.removeprefix("Warning: ") for line in _backlog(cluster, reported)[1:2]),
+        *(verdict.problems if verdict else ()),
+        *(f"the promotion gate on {name} is {text}" for name, text in _gate_problems().items()),
+    ]
+    has_failed = not primary or connection.down() or (verdict and verdict.level == "failed")
+    versions = read(RunningVersions, url=cluster.rest_urls[primary.name]) if primary else {}
+    keys = ("name", "role", "state", "timeline", "lag")
+    return {
+        "cluster": cluster.general.name,
+        "status": "failed" if has_failed else "warning" if problems else "ok",
+        "primary": primary and primary.name,
+        "members": [{key: getattr(each, key) for key in keys} for each in reported],
+        "failover": verdict and verdict.summary,
+        "last_backup": last_backup(cluster),
+        "versions": versions,
+        "problems": problems,
+    }
 
 
 def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:

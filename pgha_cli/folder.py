@@ -1,6 +1,7 @@
 """The folder of a cluster, which has its inventory."""
 
 import os
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from pgha.errors import ClusterError
@@ -26,3 +27,26 @@ def full_name(inventory: Path, name: str) -> str:
     names = {host for host, _ in user_files.hosts(inventory)}
     longer = f"{inventory.parent.name}-{name}"
     return longer if name not in names and longer in names else name
+
+
+def find_inventories(paths: Sequence[str]) -> dict[str, Path]:
+    """Return the clusters in or below some paths, by their folder as the user would name it."""
+    found = dict[Path, str]()
+    for path in (Path(each).expanduser() for each in paths):
+        if not (inventories := [path] if path.is_file() else [*_below(path)]):
+            hint = "Name folders that have an inventory.py, or a folder above them."
+            raise ClusterError(f"there is no cluster in or below {path}", hint)
+        for each in inventories:
+            found[each.resolve()] = str(each.parent if each.name == "inventory.py" else each)
+    return {name: inventory for inventory, name in found.items()}
+
+
+def _below(top: Path) -> Iterator[Path]:
+    """Inventories are run as Python, so this leaves out those of libraries and of pgha itself."""
+    for folder, folders, files in os.walk(top):
+        is_given = folder == str(top)
+        is_foreign = not is_given and {"pyproject.toml", "pyvenv.cfg", "__init__.py"} & {*files}
+        has_settings = is_given or "group_data" in folders
+        if "inventory.py" in files and has_settings and not (is_foreign or "pgha_cli" in folders):
+            yield Path(folder, "inventory.py")
+        folders[:] = [] if is_foreign else sorted(n for n in folders if not n.startswith("."))

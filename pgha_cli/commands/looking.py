@@ -15,46 +15,63 @@ from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
 from pgha.procedures.why.promotions import parse_time
 from pgha.text import table
+from pgha_cli import folder, several
 from pgha_cli.command_line import EXCLUDE, command, enter, excluding, host, run
 
 HEADING = "Look"
 UNITS = ("patroni", "etcd", "haproxy", "pgbouncer", "keepalived", "pgbackrest*", "pgha-*")
 
 json_option = click.option("--json", "is_json", is_flag=True, help="Print JSON.")
+folders_argument = click.argument("folders", nargs=-1)
+
+
+def _look(task: str, folders: Sequence[str], is_json: bool, exclude: Sequence[str] = ()) -> None:
+    if folders and (exclude or "pgha.cluster" in click.get_current_context().meta):
+        raise click.UsageError("FOLDERS cannot be combined with -c or --exclude.")
+    if folders:
+        several.show(task, folder.find_inventories(folders), is_json)
+    run(task, {"verify_format": "json"} if is_json else None, *excluding(exclude))
 
 
 @command(HEADING)
-def status() -> None:
+@folders_argument
+@json_option
+def status(folders: Sequence[str], is_json: bool) -> None:
     """Show the members, how to connect, and the last backup.
+
+    With FOLDERS, it prints a line for each cluster in or below them. So do `check` and `drift`.
 
     \b
         pgha status
+        pgha status .
     """
-    run("status")
+    _look("status", folders, is_json)
 
 
 @command(HEADING)
 @json_option
-def check(is_json: bool) -> None:
+@folders_argument
+def check(folders: Sequence[str], is_json: bool) -> None:
     """Run all health checks. The exit status is 1 if one fails.
 
     \b
         pgha check
         pgha check --json
     """
-    run("check", {"verify_format": "json"} if is_json else None)
+    _look("check", folders, is_json)
 
 
 @command(HEADING)
 @json_option
 @EXCLUDE
-def drift(is_json: bool, exclude: Sequence[str]) -> None:
+@folders_argument
+def drift(folders: Sequence[str], is_json: bool, exclude: Sequence[str]) -> None:
     """Compare the cluster with its settings. The exit status is 3 if they differ.
 
     \b
         pgha drift
     """
-    run("drift", {"verify_format": "json"} if is_json else None, *excluding(exclude))
+    _look("drift", folders, is_json, exclude)
 
 
 @command(HEADING)

@@ -149,6 +149,9 @@ class Simulation:
         self.note(host, action)
         return True
 
+    def RunningVersions(self, _: str, **__: Any) -> dict[str, str]:
+        return {"postgresql": "18.1", "patroni": "4.1.0"}
+
     def OpenImports(self, _: str, **__: Any) -> dict[str, bool]:
         return dict.fromkeys(self.imports, False)
 
