@@ -14,8 +14,8 @@ pytestmark = pytest.mark.long
 # Without a broken need, each stage passes in the same time.
 CONTROLS = {f"nothing to {s}": needs.Break("", s, "true", "true") for s in STAGES}
 BREAKS = needs.breaks() | CONTROLS
-# Longer than the TTL and a promotion. After a promotion, the other stages need only seconds.
-SECONDS = {TAKE_OVER: 30, FOLLOW: 10, RETURN: 25, ARCHIVE: 1}
+# Longer than each stage takes, as the controls show.
+SECONDS = {TAKE_OVER: 30, FOLLOW: 10, RETURN: 75, ARCHIVE: 35}
 
 
 def promoted(replicas):
