@@ -8,7 +8,7 @@ pools when it finds another primary, and after 30 seconds in any case. A timer e
 
 import shlex
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from io import StringIO
 from typing import Any, TypeVar
@@ -17,6 +17,7 @@ import gevent
 from pyinfra import host
 from pyinfra.api import FactBase
 
+from facts.patroni import PatroniStatus
 from facts.pgbouncer import Backends, PoolAction, PoolerRows
 from operations import operation
 from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT, console
@@ -87,16 +88,22 @@ def log_in(node: Node, passwords: Mapping[str, str]) -> None:
 
 @contextmanager
 def away_from(
-    node: Node, member: PatroniMember, seconds: int = TRANSACTION_SECONDS, must_pause: bool = False
+    node: Node,
+    member: PatroniMember,
+    members: Sequence[PatroniMember],
+    seconds: int = TRANSACTION_SECONDS,
+    must_pause: bool = False,
 ) -> Iterator[None]:
     """Let the block stop a member. Pooled clients wait, or read from another one.
 
-    Raises ClusterError before the block if a pooled transaction there does not end in time.
+    Raises ClusterError before the block if a pooled transaction there does not end in time, or if
+    the cluster has changed during that wait.
 
+    + members: their status when the caller decided that this one may stop
     + must_pause: also if pools cannot be paused for another reason, which a deploy may be repairing
     """
     if not member.is_leader or member.replayed:  # the leader of a following site only replays
-        drain(node, member.name, seconds)
+        drain(node, member.name, members, seconds)
         yield
         undrain(node, member.name)
         return
@@ -112,6 +119,7 @@ def away_from(
                     " `journalctl -u pgha-pause-pools` there, and try again.",
                 )
             tell(f"Warning: {problem}, so their transactions end.")
+        _require_unchanged(node, member.name, members)
         yield
 
 
@@ -128,7 +136,7 @@ def paused(cluster: Cluster) -> Iterator[list[str]]:
         _act(cluster, resume)
 
 
-def drain(node: Node, member: str, seconds: int) -> None:
+def drain(node: Node, member: str, members: Sequence[PatroniMember], seconds: int) -> None:
     """Give a replica no new sessions, and wait for its pooled transactions (ClusterError)."""
     _act(
         node.cluster,
@@ -140,6 +148,7 @@ def drain(node: Node, member: str, seconds: int) -> None:
     )
     try:
         _wait_for_transactions(node, member, seconds)
+        _require_unchanged(node, member, members)
     except ClusterError:
         undrain(node, member)
         raise
@@ -168,6 +177,19 @@ def _wait_for_transactions(node: Node, member: str, seconds: int) -> None:
             f" is still open after {seconds} s",
             f"Run this again when it has ended. `{command('top')} {member}` shows it, and"
             f" `SELECT pg_terminate_backend({pid})` there ends it.",
+        )
+
+
+def _require_unchanged(node: Node, member: str, members: Sequence[PatroniMember]) -> None:
+    """Raise ClusterError if another member has failed, or if the primary has moved."""
+    others = [each for each in members if each.is_healthy and each.name != member]
+    urls = {each.name: node.cluster.rest_urls[each.name] for each in others}
+    now = read_if_up(PatroniStatus, node.name, fresh=True, urls=urls) if urls else None
+    is_leader = {each.name: each.is_leader for each in now or () if each.is_healthy}
+    if changed := [each.name for each in others if is_leader.get(each.name) != each.is_leader]:
+        raise ClusterError(
+            f"did not switch over or restart {member}: the state of {listed(changed)} has changed",
+            f"Run this again when `{command('status')}` shows a healthy cluster.",
         )
 
 

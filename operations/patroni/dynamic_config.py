@@ -161,14 +161,20 @@ def restart_pending(node: Node) -> Commands:
             candidate = _successor(node, members)
             progress = f"switching over from {member.name} to {candidate}"
             command = switchover_command(node, member.name, candidate)
-        yield from stopping(node, member, progress, command)
+        yield from stopping(node, member, members, progress, command)
     for text in altered:
         say(f"not restarting PostgreSQL for a parameter that ALTER SYSTEM has set: {text}")
     if not restarted:
         host.noop("nothing to restart")
 
 
-def stopping(node: Node, member: PatroniMember, progress: str, command: StringCommand) -> Commands:
+def stopping(
+    node: Node,
+    member: PatroniMember,
+    members: Sequence[PatroniMember],
+    progress: str,
+    command: StringCommand,
+) -> Commands:
     """Run a command that stops a member, and wait for its return. Pooled clients see no error."""
     if not state.is_executing:  # the plan of a preview lists the restarts
         yield command
@@ -176,7 +182,7 @@ def stopping(node: Node, member: PatroniMember, progress: str, command: StringCo
     say(progress)
     if member.is_leader:
         read_if_up(Checkpoint, member.name, fresh=True, **node.server)
-    with pools.away_from(node, member):
+    with pools.away_from(node, member, members):
         yield command
         wait_all_healthy(node.cluster)
 

@@ -52,4 +52,4 @@ def move_primary(node: Node) -> Commands:
     old, new = plan_switchover(members, candidate(), cluster.verify.max_lag_mib)
     readiness.require(node, members, [new.name])
     progress = f"switching over from {old.name} to {new.name}"
-    yield from stopping(node, old, progress, switchover_command(node, old.name, new.name))
+    yield from stopping(node, old, members, progress, switchover_command(node, old.name, new.name))

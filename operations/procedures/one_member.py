@@ -32,7 +32,7 @@ def restart(cluster: Cluster, name: str) -> NoReturn:
     member = next(each for each in members if each.name == name)
     if member.is_leader:
         read(Checkpoint, name, fresh=True, **node.server)
-    with pools.away_from(node, member) if member.is_healthy else nullcontext():
+    with pools.away_from(node, member, members) if member.is_healthy else nullcontext():
         words = ["patronictl", "restart", cluster.general.name, name, "--force"]
         process = sessions.start(name, words)
         process.communicate()

@@ -146,7 +146,7 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
     ready = readiness.require(node, members, [new.name, *others])
     if new.name not in ready:
         old, new = _plan(node, ready[0])
-    with pools.away_from(node, old, DRAIN_SECONDS, must_pause=True):
+    with pools.away_from(node, old, members, DRAIN_SECONDS, must_pause=True):
         say(f"switching over from {old.name} to {new.name}")
         request = _request()
         request.old, request.new = old.name, new.name

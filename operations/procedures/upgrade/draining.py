@@ -3,6 +3,7 @@
 from pyinfra import host, state
 
 from operations import operation, pools, run
+from operations.procedures.upgrade.readiness import read_members
 from pgha.cluster import Node
 
 
@@ -10,7 +11,7 @@ from pgha.cluster import Node
 def drain(node: Node) -> None:
     if state.is_executing:
         seconds = run.options().max_transaction_seconds or pools.TRANSACTION_SECONDS
-        pools.drain(node, node.name, seconds)
+        pools.drain(node, node.name, read_members(node.cluster), seconds)
     host.noop("this member has no pooled transaction")
 
 

@@ -3,8 +3,11 @@ facts:
   PatroniStatus:
     in turn:
       - {node1: leader pending, node2: streaming pending, node3: streaming pending}
+      - {node1: leader pending, node2: streaming pending, node3: streaming pending}
       - {node1: leader pending, node2: streaming, node3: streaming pending}
       - {node1: leader pending, node2: streaming, node3: streaming pending}
+      - {node1: leader pending, node2: streaming, node3: streaming pending}
+      - {node1: leader pending, node2: streaming lag=900, node3: streaming lag=7}
       - {node1: leader pending, node2: streaming lag=900, node3: streaming lag=7}
       - {node1: leader pending, node2: streaming lag=900, node3: streaming lag=7}
       - {node1: streaming, node2: streaming, node3: leader}

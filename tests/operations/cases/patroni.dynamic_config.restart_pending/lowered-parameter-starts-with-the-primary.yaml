@@ -3,8 +3,11 @@ facts:
   PatroniStatus:
     in turn:
       - {node1: leader pending lowers, node2: streaming pending only_lowers, node3: streaming pending lowers}
+      - {node1: leader pending lowers, node2: streaming pending only_lowers, node3: streaming pending lowers}
       - {node1: leader pending lowers, node2: streaming pending only_lowers, node3: streaming}
       - {node1: leader pending lowers, node2: streaming pending only_lowers, node3: streaming}
+      - {node1: leader pending lowers, node2: streaming pending only_lowers, node3: streaming}
+      - {node1: leader, node2: streaming pending only_lowers, node3: streaming}
       - {node1: leader, node2: streaming pending only_lowers, node3: streaming}
       - {node1: leader, node2: streaming pending only_lowers, node3: streaming}
       - {node1: leader, node2: streaming, node3: streaming}

@@ -1,4 +1,6 @@
-facts: {Backends: {'77': app}}
+facts:
+  Backends: {'77': app}
+  PatroniStatus: {node1: streaming, node2: leader, node3: streaming}
 peers:
   haproxy:
     PoolAction: true

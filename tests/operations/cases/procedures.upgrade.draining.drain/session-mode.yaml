@@ -1,5 +1,7 @@
 cluster: {postgresql_databases: {app: {pool_mode: session}}}
-facts: {Backends: {'77': app}}
+facts:
+  Backends: {'77': app}
+  PatroniStatus: {node1: streaming, node2: leader, node3: streaming}
 peers:
   haproxy:
     PoolAction: true

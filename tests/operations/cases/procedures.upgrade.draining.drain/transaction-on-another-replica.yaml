@@ -1,4 +1,6 @@
-facts: {Backends: {'78': app}}
+facts:
+  Backends: {'78': app}
+  PatroniStatus: {node1: streaming, node2: leader, node3: streaming}
 peers:
   haproxy:
     PoolAction: true
