@@ -1,8 +1,9 @@
-"""Re-create a replica whose host has stopped during pg_rewind: its files are of two servers."""
+"""Re-create a replica whose host stopped during pg_rewind, which leaves its data inconsistent."""
 
+import subprocess
 from pathlib import Path
 
-from .member import Member, error_of
+from .member import SECONDS, Member
 from .model import REWINDING, REWINDING_SINCE_BOOT, Settings
 
 
@@ -17,6 +18,8 @@ def repair(settings: Settings) -> None:
     if member.name not in running:  # otherwise, a restore has replaced that data
         print("re-creating this replica: its host has stopped during pg_rewind")
         config, scope = member.expected["patroni_config"], member.gate["patroni"]["scope"]
-        if error := error_of("patronictl", "-c", config, "reinit", "--force", scope, member.name):
-            raise RuntimeError(error)
+        command = ["patronictl", "-c", config, "reinit", "--force", scope, member.name]
+        output = subprocess.check_output(command, text=True, timeout=2 * SECONDS, cwd="/")
+        if "Success: " not in output:  # patronictl exits with 0 even if Patroni refuses
+            raise RuntimeError(output.strip().rpartition("\n")[2])
     Path(REWINDING).unlink()
