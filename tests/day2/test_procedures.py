@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -42,8 +43,34 @@ def test_every_script_has_a_run_on_the_fake_hosts() -> None:
     assert scripts - {*re.findall(r'"(day2/\w+\.py)"', tests)} == set()
 
 
-def test_clients_wait_during_a_switchover(script: Script) -> None:
+def test_a_switchover_begins_with_a_checkpoint(script: Script) -> None:
     assert_steps(script("day2/switchover.py"), *SWITCHOVER)
+
+
+POOL_EVENTS = {
+    "restart pgha-pause-pools": "pause", "stop pgha-pause-pools": "resume",
+    "--config - || true": "switch", "state drain": "drain", "state ready": "ready",
+    "echo paused": "upgrade", "reboot": "reboot",
+}  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "expected"),
+    [
+        ("switchover", {}, "pause switch resume"),
+        ("reboot", {"reboot_host": "@fake/node2"}, "pause switch resume drain reboot ready"),
+        ("upgrade", {}, "drain ready drain ready pause switch resume drain ready"),
+        ("upgrade_major", {"major": "19", "confirm": "pgha"}, "pause upgrade resume"),
+        ("remove", {"leaving": "@fake/node2", "leaving_group": "postgres"}, "pause switch resume"),
+    ],
+)
+def test_pooled_clients_wait_while_a_member_stops(script, tmp_path, name, options, expected):
+    log = tmp_path / "commands"
+    state = {"log": str(log), "updates": ["patroni"] * (name == "upgrade")}
+    assert script(f"day2/{name}.py", state, **options).code == 0
+    found = re.findall("|".join(map(re.escape, POOL_EVENTS)), log.read_text())
+    # The simulation logs the commands of operations twice.
+    assert " ".join(POOL_EVENTS[text] for text, _ in groupby(found)) == expected
 
 
 @pytest.mark.parametrize(

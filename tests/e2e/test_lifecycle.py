@@ -181,7 +181,7 @@ def test_a_deploy_grows_three_hosts_to_five(folder: Folder) -> None:
 
 # --- shrinking --------------------------------------------------------------------------------
 
-SWITCHOVER = ("Switch over",)
+SWITCHOVER = ("Switch over", bed.SWITCHING)
 REMOVAL = (
     "Record the hosts that leave", *SWITCHOVER,
     "Stop HAProxy and PostgreSQL", "Drop the replication slots", "Remove etcd members",

@@ -17,6 +17,7 @@ import pytest
 from chaos import steps
 from tests.e2e.support import deadlines, scram
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.checks import broken
 
 WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"
 PGBOUNCER_INI = "/etc/pgbouncer/pgbouncer.ini"
@@ -311,20 +312,23 @@ def test_pooled_reads_cannot_write_to_the_primary(cluster: None) -> None:
 
 
 def test_pooled_sessions_resume_after_a_killed_switchover(cluster: None) -> None:
-    process = subprocess.Popen(
-        bed.command("day2/switchover.py", "-y"), cwd=bed.ROOT, text=True,
-        stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-    )  # fmt: skip
-    assert process.stderr is not None
-    for line in process.stderr:
-        if "switching over from" in line:
-            process.send_signal(signal.SIGKILL)
-            break
-    process.stderr.close()
+    before = bed.primary()
+    # Hold the run between the pause and its request to Patroni.
+    folder = "/run/systemd/system/pgha-pause-pools.service.d"
+    hold = f'[Service]\nExecStartPost=sh -c "while [ -e {folder} ]; do sleep 0.1; done"'
+    add = f"mkdir {folder} && echo '{hold}' >{folder}/hold.conf && systemctl daemon-reload"
+    state = "systemctl show -P SubState pgha-pause-pools"
+    with broken(PROXIES[0], add, f"rm -r {folder} && systemctl daemon-reload"):
+        process = subprocess.Popen(bed.command("day2/switchover.py", "-y"), cwd=bed.ROOT)
+        try:
+            bed.wait_until("the pause", lambda: bed.on(PROXIES[0], state) == "start-post")
+        finally:
+            process.kill()
     assert process.wait(deadlines.COMMAND) == -signal.SIGKILL
     paused = "systemctl is-active pgha-pause-pools"
     assert bed.on(PROXIES[0], paused, check=False) == "active"
     bed.wait_until("writes through the pooled port", writes, deadlines.SERVICE_BACK)
+    assert bed.primary() == before
 
 
 def test_an_open_transaction_prevents_a_switchover(cluster: None) -> None:

@@ -198,9 +198,10 @@ def test_certificates_are_always_verified() -> None:
     # client_tls_sslmode is about PgBouncer's clients, which do not need a certificate.
     weak = r"(?<!client_tls_)sslmode[:= ]+['\"]?(disable|allow|prefer|require)"
     unverified = rf"verify none|insecure|{weak}|\bcurl -k"
-    own = [path for path in sources() if path.name != "tunnel.py"]  # that one runs inside of SSH
-    for text in [*(text for *_, text in texts()), *(path.read_text() for path in own)]:
-        assert not re.search(unverified, text), text
+    everything = [*(text for *_, text in texts()), *(path.read_text() for path in sources())]
+    lines = (line.strip() for text in everything for line in text.splitlines())
+    through_ssh = '"DATABASE_URL": f"postgresql://{login}?sslmode=disable",'  # of `pgha try`
+    assert [line for line in lines if re.search(unverified, line)] == [through_ssh]
 
 
 @by_platform

@@ -33,6 +33,7 @@ OUTSIDER: Host = outsider(NAME)
 NODES = [name for name in HOSTS if name.startswith("node")]
 VIRTUAL_IP = virtual_ip(NAME)
 TARGET = control.testbed_target(NAME)
+SWITCHING = "switching over from"  # the pools are paused then
 STARTING = "Starting operation: "  # in pyinfra's log
 CURL = f"curl --silent --show-error --noproxy '*' --max-time 5 --cacert {CA_FILE}"
 
@@ -95,7 +96,11 @@ def deploy(*arguments: str, timeout: float = deadlines.DEPLOY) -> Run:
 
 
 def kill_at(operation: str, command: list[str], **environment: str) -> None:
-    """Start a run and kill it in `operation`: after a second, or when the next one starts."""
+    """Start a run and kill it in `operation`: after a second, or when the next one starts.
+
+    + operation: its name, or SWITCHING
+    """
+    start = operation if operation == SWITCHING else STARTING + operation
     process = subprocess.Popen(
         command, cwd=ROOT, env={**os.environ, **environment}, text=True,
         stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
@@ -106,7 +111,7 @@ def kill_at(operation: str, command: list[str], **environment: str) -> None:
         log.append(line)
         if timer.ident and STARTING in line:  # the next operation
             process.kill()
-        elif STARTING + operation in line:
+        elif start in line:
             timer.start()
     timer.cancel()
     process.stderr.close()

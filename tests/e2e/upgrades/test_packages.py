@@ -102,7 +102,7 @@ def test_it_refuses_to_start_on_a_cluster_that_is_not_ready() -> None:
 
 STEPS = (
     "Download updates", "Install updates", "Move pooled reads", "Restart services",
-    "Route reads to all replicas", "Switch over", "== node3: etcd",
+    "Route reads to all replicas", "Switch over", bed.SWITCHING, "== node3: etcd",
     "== haproxy: HAProxy",
 )  # fmt: skip
 
