@@ -76,8 +76,10 @@ Try next:
       -c "SET ROLE app; CREATE TABLE orders AS SELECT 7 AS id" -c "DROP TABLE orders"
     {pgha} accidents
 
-  Look at the database as it was a minute ago, and try a migration on a copy of it:
+  Look at the database as it was a minute ago:
     {pgha} psql --at 1min app
+
+  Once the table is back, try a migration on a copy of the database:
     echo "ALTER TABLE orders ALTER id TYPE bigint" | {pgha} try /dev/stdin
 
   Deploy again. That changes nothing until you change a setting in {SETTINGS}:
