@@ -22,7 +22,7 @@ class Cause(Enum):
     POSTMASTER_HANGS = "its PostgreSQL answers no new connection"
     COMMIT_HANGS = "its PostgreSQL does not complete a commit"
     SHUTDOWN_HANGS = "its PostgreSQL does not complete a shutdown"
-    UNCHECKED = "HAProxy reaches the Patroni of the replicas, but not its own"
+    UNCHECKED = "HAProxy cannot reach its REST API, but reaches those of the replicas"
     SILENT = "it answers neither a login nor a commit"
 
 

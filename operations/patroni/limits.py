@@ -14,7 +14,7 @@ ROLES = [*postgresql.SYSTEM_ROLES, USER]
 
 @operation("Restore the privileges of the cluster's own roles")
 def exempt_roles(node: Node) -> Commands:
-    """Exempt the roles that copy backups, write checkpoints and replicate. Only the primary acts.
+    """Exempt these roles from limits, and grant them what a failover needs. Only the primary acts.
 
     A backup needs one session for hours, and an idle one while it copies files.
     """

@@ -171,7 +171,7 @@ def links(node: Node) -> list[str]:
 def desired_files(node: Node, secrets: Secrets, has_service: bool) -> list[File | Directory]:
     """Return Patroni's files.
 
-    + has_service: that of `early_failover` is installed, as it is except in an adoption
+    + has_service: whether pgha-early-failover is installed; false only during an adoption
     """
     cluster = node.cluster
     key = f"{cluster.key_prefix}leader"

@@ -15,8 +15,8 @@ def reconnect(cluster: Cluster, database: str) -> None:
         known = {*cluster.databases, *(row["database"] for row in pools.show(node, "POOLS"))}
         if database not in known - {"pgbouncer"}:
             raise ClusterError(
-                f"there is no pool of a database {printable(database)}",
-                f"Name one of {some(sorted(known - {'pgbouncer'}), 20)}, or none.",
+                f"there is no pool for database {printable(database)}",
+                f"These databases have pools: {some(sorted(known - {'pgbouncer'}), 20)}.",
             )
     results = pools.reconnect(node, database)
     results = results or {proxy.name: False for proxy in cluster.haproxy_hosts}

@@ -76,7 +76,7 @@ def test_reconnect_waits_for_the_transaction(session):
         assert "on haproxy and haproxy2" in pgha("reconnect", "app")
         assert True in found(session)
     assert session.execute("SHOW lock_timeout").fetchone() == ("0",)
-    assert "there is no pool of a database App" in pgha("reconnect", "App", status=1)
+    assert "there is no pool for database App" in pgha("reconnect", "App", status=1)
 
 
 def test_the_check_names_a_client_that_listens(session):

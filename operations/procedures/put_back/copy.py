@@ -170,7 +170,7 @@ def prepare(copy: Database) -> None:
     if copy.name not in (databases := copy.neighbors()):
         raise ClusterError(
             f"there was no database {copy.name} at the target",
-            f"Name one of {some(databases, 20)} as the database.",
+            f"These databases existed then: {some(databases, 20)}.",
         )
     copy.session.run(
         "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts"

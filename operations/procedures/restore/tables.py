@@ -52,7 +52,7 @@ class Recovery:
     + notes: what the copy does not include
     + earlier: for a target before a major upgrade, the version and the number of that database
     + variables: the environment that selects the repository
-    + segments: about how many it replays
+    + segments: the estimated number of WAL segments to replay
     """
 
     settings: str
