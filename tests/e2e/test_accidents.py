@@ -66,7 +66,7 @@ def test_the_list_is_narrowed_by_table_and_time(planted: list[str]) -> None:
 
 
 def test_a_dropped_table_is_back_after_two_commands(planted: list[str]) -> None:
-    (command,) = (line for line in pgha("accidents", "sales").splitlines() if "--before" in line)
+    (command,) = (line for line in pgha("accidents", "sales").splitlines() if "--put-back" in line)
     pgha(*shlex.split(command)[1:])
     assert sql("SELECT count(*) FROM sales") == "100"
 
