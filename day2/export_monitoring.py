@@ -5,13 +5,15 @@
 Writes the folder prometheus/ to this directory: the jobs (prometheus.yml), the alerts, the CA's
 certificate, and a certificate that the exporters accept. The certificate is valid for
 tls_certificate_days, and until the CA is rotated. Prometheus has to run in monitoring_networks.
+
+With `--data into=FOLDER`, it adds the cluster to a folder that several clusters share.
 """
 
 from operations import preflight, run
-from operations.monitoring import server
+from operations.monitoring import export
 from operations.secrets import require_secrets
 
 secrets = require_secrets("the CA signs the certificate")
 cluster = preflight.enter().cluster
 if run.first_of(cluster.hosts):
-    server.export_configuration(cluster=cluster, secrets=secrets)
+    export.export_configuration(cluster=cluster, secrets=secrets)

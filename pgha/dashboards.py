@@ -1,19 +1,31 @@
-"""Two dashboards for Grafana, over the metrics that Prometheus reads.
+"""Dashboards for Grafana: one of all clusters, and two of a chosen cluster.
 
     python -m pgha.dashboards overview >overview.json
 
-A deploy writes both to the monitoring host, where Grafana finds them.
+A deploy writes them to the monitoring host, where Grafana finds them.
 """
 
 import json
+import re
 import sys
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
 GRID_COLUMNS = 24  # Grafana's
 DISKS = 'fstype!~"tmpfs|overlay|squashfs"'
 PRIMARY_ONLY = "on (cluster, host) patroni_primary == 1"
+# The name of a metric, and the brace before its labels, if it has any.
+METRIC = re.compile(r"\b(ALERTS|(?:patroni|pg|pgha|pgbouncer|haproxy|node|etcd)_\w+)(\{?)")
+CHOICE = {
+    "name": "cluster",
+    "type": "query",
+    "datasource": {"type": "prometheus", "uid": "${source}"},
+    "query": 'label_values(up{job="patroni"}, cluster)',
+    "refresh": 2,  # whenever the time range changes
+    "sort": 1,
+}
+TO_OVERVIEW = "/d/pgha-overview?var-source=${source}&var-cluster=${__field.labels.cluster}"
 
 
 @dataclass(frozen=True)
@@ -24,6 +36,7 @@ class Panel:
     + legend: names each series by its labels; "" shows a single value without a name
     + kind: stat shows the present value, timeseries its history
     + note: explains the panel when the pointer is over its title
+    + is_for_all: has a series for each cluster, which links to the overview of that cluster
     """
 
     title: str
@@ -33,12 +46,51 @@ class Panel:
     kind: Literal["stat", "timeseries"] = "timeseries"
     columns: int = 8
     note: str = ""
+    is_for_all: bool = False
 
 
 def _now(title: str, query: str, unit: str = "short", legend: str = "", note: str = "") -> Panel:
     return Panel(title, query, unit, legend, "stat", 4, note)
 
 
+def _of_all(title: str, query: str, unit: str = "short") -> Panel:
+    return Panel(title, query, unit, "{{cluster}}", "stat", is_for_all=True)
+
+
+def _of_chosen_cluster(panels: Sequence[Panel]) -> list[Panel]:
+    def select(match: re.Match[str]) -> str:
+        return match[1] + '{cluster="$cluster"' + (", " if match[2] else "}")
+
+    return [replace(panel, query=METRIC.sub(select, panel.query)) for panel in panels]
+
+
+# A cluster whose hosts are all down has no other metric, but must not vanish from a panel.
+ZERO = '0 * count by (cluster) (up{job="patroni"})'
+CLUSTERS = (
+    _of_all(
+        "Firing alerts",
+        f'count by (cluster) (ALERTS{{alertstate="firing"}}) and {ZERO} or {ZERO}',
+    ),
+    _of_all("Primaries", f"sum by (cluster) (patroni_primary) or {ZERO}"),
+    _of_all("Streaming replicas", f"sum by (cluster) (patroni_postgres_streaming) or {ZERO}"),
+    _of_all(
+        "Last backup",
+        "max by (cluster) (min by (cluster, repository)"
+        " (time() - pgha_check_last_backup_timestamp_seconds))",
+        "s",
+    ),
+    _of_all(
+        "Least free disk space",
+        f"min by (cluster) (node_filesystem_avail_bytes{{{DISKS}}} / node_filesystem_size_bytes)"
+        f" and {ZERO}",
+        "percentunit",
+    ),
+    _of_all(
+        "Commits per second",
+        f"sum by (cluster) (rate(pg_stat_database_xact_commit[1m])) and {ZERO}",
+        "ops",
+    ),
+)
 OVERVIEW = (
     _now("Primary", "patroni_primary == 1", legend="{{host}}"),
     _now("Members that run", "sum(patroni_postgres_running)"),
@@ -154,9 +206,10 @@ CAPACITY = (
         "max by (cluster, host) (pg_database_wraparound_age_datfrozenxid_seconds)",
     ),
 )
-DASHBOARDS = {
-    "overview": ("PostgreSQL cluster: overview", OVERVIEW),
-    "capacity": ("PostgreSQL cluster: capacity", CAPACITY),
+DASHBOARDS: dict[str, tuple[str, Sequence[Panel]]] = {
+    "overview": ("PostgreSQL cluster: overview", _of_chosen_cluster(OVERVIEW)),
+    "capacity": ("PostgreSQL cluster: capacity", _of_chosen_cluster(CAPACITY)),
+    "clusters": ("PostgreSQL clusters", CLUSTERS),
 }
 
 
@@ -167,6 +220,7 @@ def render(name: str, has_pgbouncer: bool = True) -> str:
     + has_pgbouncer: Prometheus has metrics of PgBouncer
     """
     title, panels = DASHBOARDS[name]
+    source = {"name": "source", "type": "datasource", "query": "prometheus"}
     dashboard = {
         "uid": f"pgha-{name}",
         "title": title,
@@ -174,7 +228,7 @@ def render(name: str, has_pgbouncer: bool = True) -> str:
         "time": {"from": "now-6h", "to": "now"},
         "refresh": "30s",
         "schemaVersion": 39,
-        "templating": {"list": [{"name": "source", "type": "datasource", "query": "prometheus"}]},
+        "templating": {"list": [source] if panels is CLUSTERS else [source, CHOICE]},
         "panels": _arrange([p for p in panels if has_pgbouncer or "pgbouncer_" not in p.query]),
     }
     return json.dumps(dashboard, indent=2) + "\n"
@@ -185,7 +239,7 @@ def _arrange(panels: Sequence[Panel]) -> list[dict[str, Any]]:
     arranged: list[dict[str, Any]] = []
     column = row = 0
     for number, panel in enumerate(panels, 1):
-        height = 4 if panel.kind == "stat" else 8
+        height = 4 if panel.kind == "stat" and not panel.is_for_all else 8
         place = {"x": column, "y": row, "w": panel.columns, "h": height}
         arranged.append(_panel(panel, number, place))
         column += panel.columns
@@ -197,6 +251,10 @@ def _arrange(panels: Sequence[Panel]) -> list[dict[str, Any]]:
 def _panel(panel: Panel, number: int, place: dict[str, int]) -> dict[str, Any]:
     is_stat = panel.kind == "stat"
     options = {"textMode": "name" if panel.legend else "value", "graphMode": "none"}
+    defaults: dict[str, object] = {"unit": panel.unit, "min": 0}
+    if panel.is_for_all:
+        options |= {"textMode": "value_and_name", "orientation": "horizontal", "colorMode": "none"}
+        defaults["links"] = [{"title": "Overview", "url": TO_OVERVIEW}]
     return {
         "id": number,
         "type": panel.kind,
@@ -213,7 +271,7 @@ def _panel(panel: Panel, number: int, place: dict[str, int]) -> dict[str, Any]:
                 "range": not is_stat,
             }
         ],
-        "fieldConfig": {"defaults": {"unit": panel.unit, "min": 0}, "overrides": []},
+        "fieldConfig": {"defaults": defaults, "overrides": []},
         "options": options if is_stat else {},
     }
 

@@ -100,7 +100,7 @@ TASKS = {task.name: task for task in (
     _harmless("pgbackrest", uses=REPOSITORY, needs=REPOSITORY),
     _harmless("password", "day2/show_secrets.py", "secret", argument="secret", uses=()),
     _harmless("client-certificate", "day2/client_certificate.py", "role", argument="role", uses=()),
-    _harmless("export-monitoring", "day2/export_monitoring.py"),
+    _harmless("export-monitoring", "day2/export_monitoring.py", "into"),
 
     Task("deploy", "deploy.py", f"{DEPLOYS} as_of", may_exclude=True, runs_in=USUAL | OUTAGES),
     Task("rotate passwords", "day2/rotate_passwords.py", f"secrets {DEPLOYS}", "secrets",

@@ -5,31 +5,26 @@ monitoring_page_networks can also reach Prometheus, which serves the live page, 
 """
 
 from pathlib import Path
-from typing import Any
 
 import yaml
-from pyinfra.api import FunctionCommand
 
 from operations import Commands, operation, run
 from operations.monitoring.exporters import drop_in
 from operations.pgbackrest import restore_test
 from operations.util import files, services
 from operations.util.files import File
-from operations.util.screen import say
-from pgha import dashboards
+from pgha import alert_rules, dashboards
 from pgha.cluster import Cluster, Node
 from pgha.dashboards import DASHBOARDS
 from pgha.errors import ClusterError
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
-from pgha.secrets import Secrets, store
-from pgha.tls import CA_FILE, ServiceIdentity, client_certificate, utc_now
+from pgha.tls import CA_FILE, ServiceIdentity
 
 CONFIG, RULES = "/etc/prometheus/prometheus.yml", "/etc/prometheus/pgha-alerts.yml"
 PAGES = "/etc/prometheus/pgha-pages"  # Prometheus serves them below /consoles/
 GRAFANA = "/etc/grafana"
 ALERTMANAGER_CONFIG = "/etc/prometheus/alertmanager.yml"
 USER = "prometheus"
-EXPORTED = Path("prometheus")  # a folder of the current directory
 WITHOUT_RECEIVER = "route: {receiver: none}\nreceivers: [{name: none}]\n"
 
 
@@ -92,7 +87,7 @@ def configure_alertmanager(node: Node) -> Commands:
 
 @operation("Provide Grafana's dashboards")
 def provide_dashboards(node: Node) -> Commands:
-    """Write two dashboards and the data source to where Grafana, if it is installed, reads them."""
+    """Write the dashboards and the data source to where Grafana, if it is installed, reads them."""
     datasource = files.render(
         "monitoring/grafana-datasource.yml.j2",
         cluster=node.cluster,
@@ -111,44 +106,11 @@ def provide_dashboards(node: Node) -> Commands:
     yield from files.update(desired, "Grafana's dashboards are up to date")
 
 
-@operation("Write the configuration of Prometheus")
-def export_configuration(cluster: Cluster, secrets: Secrets) -> Commands:
-    """Write what another Prometheus needs into EXPORTED on this machine; `--dry` writes nothing."""
-    config = files.render(
-        "monitoring/prometheus.yml.j2",
-        cluster=cluster,
-        jobs=targets(cluster),
-        ca_file="ca.crt",
-        certificate="client.crt",
-        key="client.key",
-        rules="alerts.yml",
-        alertmanager="",
-    )
-    rules = alerts(cluster)
-
-    def write() -> None:
-        days = cluster.tls.certificate_days
-        key, certificate = client_certificate(secrets.ca, USER, days, utc_now())
-        EXPORTED.mkdir(exist_ok=True)
-        key_file = EXPORTED / "client.key"
-        key_file.unlink(missing_ok=True)  # of an earlier run
-        store.write_private(key_file, key)
-        for name, text in {
-            "prometheus.yml": config,
-            "alerts.yml": rules,
-            "ca.crt": secrets.ca.certificate,
-            "client.crt": certificate,
-        }.items():
-            (EXPORTED / name).write_text(text)
-
-    yield FunctionCommand(write, (), {})
-    say(
-        f"wrote {EXPORTED}/: copy it to your Prometheus, and merge prometheus.yml there. Repeat"
-        f" this within {cluster.tls.certificate_days * 9 // 10} days, when the certificate expires"
-    )
-
-
 def alerts(cluster: Cluster) -> str:
+    return alert_rules.text(linked_groups(cluster))
+
+
+def linked_groups(cluster: Cluster) -> alert_rules.Groups:
     """Return the rules for Prometheus, with links to the monitoring host's page of alerts."""
     groups = alert_groups(cluster)
     for server in cluster.group("monitoring"):
@@ -157,8 +119,7 @@ def alerts(cluster: Cluster) -> str:
         page = f"http://{address}:{PROMETHEUS_PORT}/consoles/alerts.html"
         for rule in (rule for group in groups for rule in group["rules"]):
             rule["annotations"]["runbook_url"] = f"{page}#{rule['alert']}"
-    rules = yaml.safe_dump({"groups": groups}, sort_keys=False, width=100)
-    return f"# Managed by pgha: the next deploy overwrites manual changes.\n{rules}"
+    return groups
 
 
 def alerts_page(cluster: Cluster) -> str:
@@ -167,7 +128,7 @@ def alerts_page(cluster: Cluster) -> str:
     return files.render_brackets("monitoring/alerts.html.j2", rules=rules)
 
 
-def alert_groups(cluster: Cluster) -> list[dict[str, Any]]:
+def alert_groups(cluster: Cluster) -> alert_rules.Groups:
     checks = [job for job, schedule in restore_test.schedules(cluster).items() if schedule]
     text = files.render_brackets("monitoring/alerts.yml.j2", cluster=cluster, checks=checks)
     loader = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader

@@ -68,6 +68,11 @@ class Options(Component, prefix=""):
     secrets: str | None = Field(None, description="names of passwords, separated by commas")
     role: str | None = Field(None, description="the name of a role")
     secret: str | None = Field(None, description="the name of a secret")
+    into: str | None = Field(
+        None,
+        title="Add the cluster to this folder, for a Prometheus that monitors several.",
+        description="a folder",
+    )
     fault: str | None = Field(None, description="the name of a fault, or all")
     confirm: str | None = Field(
         None,

@@ -229,10 +229,12 @@ def pgbackrest(arguments: Sequence[str]) -> None:
 
 
 @command(HEADING, "export-monitoring")
-def export_monitoring() -> None:
+@options("into")
+def export_monitoring(into: str | None) -> None:
     """Write what your own Prometheus needs.
 
     \b
         pgha export-monitoring
+        pgha -c shop export-monitoring --into prometheus
     """
-    run("export-monitoring")
+    run("export-monitoring", {"into": Path(into).expanduser().absolute() if into else None})

@@ -61,7 +61,11 @@ def test_every_metric_of_the_alerts_exists(cluster: None) -> None:
 
 
 def test_every_panel_of_the_dashboards_has_data(cluster: None) -> None:
-    queries = {panel.query for _, panels in DASHBOARDS.values() for panel in panels}
+    queries = {
+        panel.query.replace("$cluster", "pgha")
+        for _, panels in DASHBOARDS.values()
+        for panel in panels
+    }
 
     def empty() -> list[str]:
         return [expression for expression in queries if not query(expression)]

@@ -51,7 +51,7 @@ WITHOUT_CASES = {
     "procedures.leaving.remove.edit_inventory",
     "procedures.leaving.remove.forget_hosts",
     "procedures.leaving.remove.note_hosts",
-    "monitoring.server.export_configuration",
+    "monitoring.export.export_configuration",
     "record.save",
     "record.save_objects",
     "run.barrier",

@@ -1,0 +1,71 @@
+"""One Prometheus for several clusters."""
+
+import re
+import subprocess
+from dataclasses import replace
+
+import pytest
+import yaml
+
+from operations.monitoring import export
+from pgha.dashboards import DASHBOARDS
+from pgha.errors import ClusterError
+from tests.support.alerts import ALERTS, PROMTOOL, run
+from tests.support.clusters import SECRETS, cluster_with
+
+LIMITS = {"shop": 100, "wiki": 1000}
+
+
+@pytest.fixture
+def folder(tmp_path):
+    for name, limit in LIMITS.items():
+        cluster = cluster_with(cluster_name=name, haproxy_max_connections=limit)
+        export.add_to_shared(tmp_path, cluster, SECRETS)
+    return tmp_path
+
+
+def test_prometheus_loads_all_jobs_and_each_alert_once(folder):
+    subprocess.run([PROMTOOL, "check", "config", folder / "prometheus.yml"], check=True)
+    jobs = yaml.safe_load((folder / "prometheus.yml").read_text())["scrape_configs"]
+    assert {job["job_name"] for job in jobs} >= {"shop-patroni", "wiki-patroni"}
+    groups = yaml.safe_load((folder / "alerts.yml").read_text())["groups"]
+    assert [r["alert"] for group in groups for r in group["rules"]] == [r["alert"] for r in ALERTS]
+    assert (folder / ".gitignore").read_text().split() == ["*.key"]
+
+
+def test_each_cluster_has_its_own_limits_and_other_software_has_no_alerts(folder):
+    series = {'up{job="node", host="web"}': (0.0, 0.0)}
+    for name in LIMITS:
+        series[f'up{{job="node", cluster="{name}"}}'] = (1, 1)
+        series[f'patroni_primary{{cluster="{name}"}}'] = (1, 1)
+        series[f'haproxy_frontend_current_sessions{{cluster="{name}", proxy="rw"}}'] = (90, 90)
+    rules = (folder / "alerts.yml").read_text()
+    assert run(folder, series, {"1d": ["HaproxyAlmostFull"]}, rules=rules) == ""
+
+
+def test_another_cluster_with_the_same_name_is_refused(folder):
+    shop = cluster_with(cluster_name="shop")
+    export.add_to_shared(folder, shop, SECRETS)
+    hosts = tuple(replace(each, address=f"10.77.0.{n}") for n, each in enumerate(shop.hosts))
+    with pytest.raises(ClusterError, match="another cluster with the name shop"):
+        export.add_to_shared(folder, replace(shop, hosts=hosts), SECRETS)
+
+
+def test_the_configuration_of_another_prometheus_is_not_overwritten(tmp_path):
+    (tmp_path / "prometheus.yml").write_text("mine")
+    with pytest.raises(ClusterError, match="has another prometheus"):
+        export.add_to_shared(tmp_path, cluster_with(), SECRETS)
+
+
+def test_no_alert_and_no_panel_of_all_clusters_drops_the_label_of_the_cluster():
+    queries = [rule["expr"] for rule in ALERTS] + [p.query for p in DASHBOARDS["clusters"][1]]
+    dropping = r"\b(sum|min|max|avg|count|topk|scalar|vector) ?\(|\b(by|on) ?\((?!cluster\b)"
+    assert [query for query in queries if re.search(dropping, query)] == []
+
+
+@pytest.mark.parametrize("name", ["overview", "capacity"])
+def test_each_metric_of_a_panel_is_limited_to_the_chosen_cluster(name):
+    # Limited metrics, texts, lists of labels, functions, durations and operators.
+    known = r'\w+\{cluster="\$cluster".*?}|".*?"|(\w+ by|on) \(.*?\)|\w+\(|\[\w+]|\b(and|or|bool)\b'
+    for panel in DASHBOARDS[name][1]:
+        assert re.findall("[a-zA-Z_]+", re.sub(known, "", panel.query)) == []
