@@ -209,7 +209,7 @@ acceptance: .venv/ready  ## test pgha on your empty hosts, and write a report: I
 test-vagrant: .venv/ready  ## the same on the hosts of the Vagrantfile: BOX=rockylinux/9, or BOX=docker
 	@$(BIN)/python -m tests.acceptance.vagrant
 
-bench: .venv/ready  ## measure deploys, and write docs/figures/deploys.md
+bench: .venv/ready  ## measure commands beside the last release, and write docs/figures/deploys.md
 	$(BIN)/python -m tests.bench.deploy
 
 bench-failover: .venv/ready  ## measure failovers, 20 of each kind, for docs/failure-modes.md

@@ -1,58 +1,59 @@
-"""Run pyinfra's command line, and record what it sends to each host, and where its time goes.
+"""Run the `pgha` of the current folder, and record its commands and the time of each step.
 
-    python -P tests/bench/counting.py RESULT.json INVENTORY DEPLOY [OPTIONS]
+    python -P tests/bench/counting.py RESULT.json [ARGUMENTS]
 
-Writes JSON: {"sent": {host: number of commands and file transfers}, "spent": {part: seconds}}.
+Writes JSON: {"sent": {host: number of commands and file transfers}, "steps": {step: seconds}}.
 """
 
-import gevent.monkey
-
-if __name__ == "__main__":  # before all other imports, as in pyinfra's own entry point
-    gevent.monkey.patch_all()
-
-import json
+# ruff: noqa: E402
 import sys
 import time
-from collections import Counter
+
+STARTED = time.monotonic()
+if __name__ == "__main__":
+    sys.path.insert(0, "")
+    from pgha_cli.__main__ import main  # before all other imports, as in `pgha` itself
+
+import json
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
-STARTED = time.monotonic()
-
-from pyinfra.connectors.ssh import SSHConnector  # noqa: E402
+from pyinfra.api import Host, operations
+from pyinfra.connectors.ssh import SSHConnector
 
 # Each command opens a session channel, each upload or download is one transfer over the host's SFTP
 # channel. With sudo, the connector runs `cp` and `rm` around a transfer through its own
 # run_shell_command, so they are counted too. Opening the SFTP channel is not.
 SENDING_METHODS = ("run_shell_command", "put_file", "get_file")
 COUNTS: Counter[str] = Counter()
-CONNECTING: list[tuple[float, float]] = []
-WAITING: list[tuple[float, float]] = []
-"""When a host was connecting, and when a command was running on one: start and end of each."""
+PERIODS = defaultdict[str, list[tuple[float, float]]](list)
+"""By step, its start and its end on each host."""
 
 
 def counted(method: Callable[..., Any]) -> Callable[..., Any]:
-    """Wrap a method of SSHConnector so that its calls are counted by host, and timed."""
+    """Wrap a method of SSHConnector so that its calls are counted by host."""
 
     def call(self: SSHConnector, *arguments: Any, **options: Any) -> Any:
         COUNTS[self.host.name] += 1
-        return timed(method, WAITING)(self, *arguments, **options)
+        return method(self, *arguments, **options)
 
     return call
 
 
-def timed(method: Callable[..., Any], periods: list[tuple[float, float]]) -> Callable[..., Any]:
-    """Wrap a method so that the period of each call is added to a list."""
+def time_calls(owner: object, name: str, step: Callable[..., str]) -> None:
+    """Record the period of each call of a function, for the step that its arguments stand for."""
+    function = getattr(owner, name)
 
     def call(*arguments: Any, **options: Any) -> Any:
-        began = time.monotonic()
+        began, periods = time.monotonic(), PERIODS[step(*arguments)]
         try:
-            return method(*arguments, **options)
+            return function(*arguments, **options)
         finally:
             periods.append((began, time.monotonic()))
 
-    return call
+    setattr(owner, name, call)
 
 
 def total(periods: Iterable[tuple[float, float]]) -> float:
@@ -64,23 +65,24 @@ def total(periods: Iterable[tuple[float, float]]) -> float:
     return seconds
 
 
-if __name__ == "__main__":
-    from pyinfra_cli.main import main
+def steps() -> dict[str, float]:
+    periods = [period for each in PERIODS.values() for period in each]
+    first = min(periods)[0]
+    return {
+        "Import modules, and validate the settings": first - STARTED,
+        **{step: total(each) for step, each in PERIODS.items() if step},
+        "Compute on the control machine": time.monotonic() - first - total(periods),
+    }
 
+
+if __name__ == "__main__":
     output = Path(sys.argv.pop(1))
     for name in SENDING_METHODS:
         setattr(SSHConnector, name, counted(getattr(SSHConnector, name)))
-    SSHConnector.connect = timed(SSHConnector.connect, CONNECTING)  # type: ignore[method-assign]
-    loaded = time.monotonic()
+    time_calls(SSHConnector, "connect", lambda _: "Connect")
+    time_calls(operations, "_run_single_op", lambda state, key: min(state.get_op_meta(key).names))
+    time_calls(Host, "get_fact", lambda host, *_: "Read the hosts" * (not host.state.is_executing))
     try:
         main()
     finally:
-        spent = {
-            "import of pyinfra": loaded - STARTED,
-            "connections to the hosts": total(CONNECTING),
-            "commands on the hosts": total(WAITING),
-        }
-        spent["the rest: pyinfra's and this project's own code"] = (
-            time.monotonic() - STARTED - sum(spent.values())
-        )
-        output.write_text(json.dumps({"sent": COUNTS, "spent": spent}))
+        output.write_text(json.dumps({"sent": COUNTS, "steps": steps()}))
