@@ -124,7 +124,7 @@ class AptEffects(_Effects):
 
     @override
     def command(self, names: list[str], is_preview: bool = False, pgdg: str = "") -> StringCommand:
-        script = APT_PREVIEW * is_preview + APT_EFFECTS
+        script = APT_PREVIEW + APT_EFFECTS if is_preview else APT_EFFECTS
         return StringCommand(
             f"exec 2>/dev/null; export LC_ALL=C; options=; pgdg={shlex.quote(pgdg)};"
             f" set -- {shlex.join(names)}{script.rstrip()}"

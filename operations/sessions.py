@@ -103,12 +103,14 @@ def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> s
     waits = {gevent.spawn(process.wait): name for name, process in tries.items()}
     for done in gevent.iwait([*waits]):
         if done.value in (0, NEEDS_PASSWORD):
-            _without_sudo.update([waits[done]] * bool(done.value))
+            if done.value:
+                _without_sudo.add(waits[done])
             for process in tries.values():
                 process.kill()
             return waits[done]
     down = [name for name, process in tries.items() if process.returncode == NO_LOGIN]
-    problems = [problem] * (len(down) < len(tries)) + [f"could not log in to {n}" for n in down]
+    problems = [problem] if len(down) < len(tries) else []
+    problems += [f"could not log in to {name}" for name in down]
     raise ClusterError("; ".join(problems), "Look at `pgha check`, and try ssh to the host.")
 
 
@@ -160,7 +162,8 @@ def _feed(process: Any, source: str) -> int:
 
 
 def _sudo(words: Sequence[str], user: str, sudo: str = "exec sudo") -> str:
-    return f"cd / && {sudo} {f'-u {user} {CLEAN} ' * (user != 'root')}{shlex.join(words)}"
+    as_user = "" if user == "root" else f"-u {user} {CLEAN} "
+    return f"cd / && {sudo} {as_user}{shlex.join(words)}"
 
 
 def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:

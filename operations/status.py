@@ -152,7 +152,8 @@ def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
     """Return the hosts that are down, outages and unfinished work, each with what to do."""
     down = [f"Warning: {name} is down: {reason}" for name, reason in connection.down().items()]
     lines = ["", *down] if down else []
-    lines += [f"    HINT: {connection.HANGING_HINT}"] * bool(connection.hanging())
+    if connection.hanging():
+        lines.append(f"    HINT: {connection.HANGING_HINT}")
     for finding in findings:
         problem, hint = finding.problem, finding.hint
         if finding.state is State.NO_PRIMARY and (reason := early_failover.obstacle(node)):

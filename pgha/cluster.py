@@ -334,7 +334,8 @@ class Cluster(Settings):
         """Return the ports of pgBackRest's servers: for this cluster, and for the other site."""
         has_own = self.pgbackrest.transport == "tls" and bool(self.backup_peers(host))
         has_shared = bool(self.site_backup_peers(host))
-        return [self.pgbackrest.tls_port] * has_own + [self.site_backup_port] * has_shared
+        ports = [self.pgbackrest.tls_port] if has_own else []
+        return [*ports, self.site_backup_port] if has_shared else ports
 
     # --- connections --------------------------------------------------------------------------
 

@@ -43,7 +43,9 @@ def show(task: str, inventories: Mapping[str, Path], is_json: bool) -> NoReturn:
         width = shutil.get_terminal_size().columns if sys.stdout.isatty() else sys.maxsize
         for line in table([HEADER, *map(_row, documents)]):
             click.echo(line[: max(width, 120)])
-    sys.exit(1 if worst == "failed" else DRIFT_STATUS * (task == "drift" and worst != "ok"))
+    if task == "drift" and worst == "warning":
+        sys.exit(DRIFT_STATUS)
+    sys.exit(1 if worst == "failed" else 0)
 
 
 def _judge(result: Document) -> tuple[str, list[str]]:
@@ -61,7 +63,7 @@ def _judge(result: Document) -> tuple[str, list[str]]:
 def _row(cluster: Document) -> tuple[str, ...]:
     replicas = [each["state"] for each in cluster.get("members", ()) if each["role"] != "leader"]
     backup, problems = cluster.get("last_backup", ""), cluster["problems"]
-    more = f"({len(problems)} problems) " * bool(problems[1:])
+    more = f"({len(problems)} problems) " if len(problems) > 1 else ""
     cells = (
         cluster["folder"], cluster["status"], cluster.get("primary") or "-",
         f"{replicas.count('streaming')} of {len(replicas)}" if replicas else "-",
@@ -129,5 +131,5 @@ def _result(task: str, status: int, output: IO[bytes], errors: IO[bytes]) -> Doc
     if document and not (task == "drift" and status == 1):  # that one has missed a host
         return dict(json.loads(document[0]))
     problems = re.findall(r"^Error: (.*)", errors.read().decode(errors="replace"), re.MULTILINE)
-    late = [f"no result within {SECONDS[task]} s"] * (status == -signal.SIGALRM)
+    late = [f"no result within {SECONDS[task]} s"] if status == -signal.SIGALRM else []
     return {"status": "failed", "problems": late or problems or [f"exit status {status}"]}

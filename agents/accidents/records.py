@@ -151,7 +151,8 @@ def end_of(record: Record, version: int) -> End:
     data = record.data
     details = unpack_from("=I", data, 8)[0] if record.has_flag else 0
     at, starts = 20 if details & HAS_DATABASE else 12, {}
-    sizes = {HAS_CHILDREN: 4, HAS_FILES: 12, HAS_STATS: 12 + 4 * (version >= 18), HAS_MESSAGES: 16}
+    stats = 16 if version >= 18 else 12
+    sizes = {HAS_CHILDREN: 4, HAS_FILES: 12, HAS_STATS: stats, HAS_MESSAGES: 16}
     for part, size in sizes.items():
         if details & part:
             starts[part] = range(at + 4, at + 4 + size * unpack_from("=I", data, at)[0], size)

@@ -155,7 +155,7 @@ class Postgres:
     def status(self) -> str:
         """Return the status of the postmaster, such as "ready"; "" if it does not run."""
         pid, status = self._postmaster()
-        return status or "starting" * bool(pid)
+        return status or ("starting" if pid else "")
 
     def is_replay_waiting(self) -> bool:
         return bool(_children(self._postmaster()[0], b" startup .*waiting(?! for)"))

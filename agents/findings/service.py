@@ -13,8 +13,10 @@ RETRY_SECONDS = 20
 
 def run(settings: Settings) -> None:
     parts: list[Callable[[Settings], None]] = [stale.follow, rewind.repair]
-    parts += [readiness.watch] * settings.failover["is_tested"]
-    parts += [metrics.export] * settings.has_metrics
+    if settings.failover["is_tested"]:
+        parts.append(readiness.watch)
+    if settings.has_metrics:
+        parts.append(metrics.export)
     for part in parts:
         Thread(target=_repeat, args=(part, settings), daemon=True).start()
     _repeat(lambda _: mounts.restart_after_change(settings.data_dir), settings)

@@ -37,7 +37,9 @@ def parameters(cluster: Cluster, members: Mapping[str, Values]) -> CheckResult |
     for role, database, setting in next(iter(members.values()))["overrides"]:
         name, _, value = setting.partition("=")
         if not is_safe(name, value, durability):
-            scope = [f"role {role}"] * bool(role) + [f"database {database}"] * bool(database)
+            scope = [f"role {role}"] if role else []
+            if database:
+                scope.append(f"database {database}")
             problems.append(f"{name} = {value} for {' in '.join(scope) or 'all roles'}")
     return result(
         f"the values on {', '.join(members)} are safe for cluster_durability = {durability}",

@@ -85,8 +85,10 @@ def hosts(
     evidence = f"{len(answering)} hosts answer" if len(answering) != 1 else "1 host answers"
     if excluded:
         evidence += f"; not in this run: {', '.join(excluded)}"
-    problems = [f"could not connect to {', '.join(lost)}, or the connection was lost"] * bool(lost)
-    hints = ["Check that the host is up, and try ssh to it as the deploying user."] * bool(lost)
+    problems, hints = [], []
+    if lost:
+        problems.append(f"could not connect to {', '.join(lost)}, or the connection was lost")
+        hints.append("Check that the host is up, and try ssh to it as the deploying user.")
     for problem, hint in unfit:
         problems.append(problem)
         hints.append(hint)
@@ -119,8 +121,10 @@ def explain(cluster: Cluster, check: Check, outcome: CheckResult) -> CheckResult
     for member in cluster.group(check.group):
         if member.name in active:
             error = read(LastError, on=member.name, unit=check.unit, seconds=LOGGED_SECONDS)
-            evidence += [f"last error on {member.name}: {error.problem}"] * bool(error)
-            hints += [error.hint] * bool(error.hint)
+            if error:
+                evidence.append(f"last error on {member.name}: {error.problem}")
+            if error.hint:
+                hints.append(error.hint)
     return CheckResult(
         "failed", "; ".join(evidence), " ".join(dict.fromkeys([*hints, outcome.hint]))
     )

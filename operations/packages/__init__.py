@@ -106,7 +106,7 @@ def request(node: Node) -> Request:
     """Return the fact to read for `versions`, which is the same for all hosts of the cluster."""
     names = node.platform.packages(frozenset(GROUPS), True, node.cluster.extensions, metrics.PORTS)
     has_bucket = any(isinstance(each, Bucket) for each in node.cluster.pgbackrest.all_repositories)
-    names = (*names, *node.cluster.postgresql.packages, *["rclone"] * has_bucket)
+    names = (*names, *node.cluster.postgresql.packages, *(["rclone"] if has_bucket else []))
     return InstalledPackages, {"family": node.platform.family, "names": list(names)}
 
 

@@ -19,7 +19,8 @@ def plan(node: Node, missing: list[str]) -> None:
     """Note the upgrades for the plan; raises ClusterError if a package would be removed."""
     settings, platform = node.cluster.packages, node.platform
     if platform.is_debian:
-        pgdg = f"{settings.pgdg_apt_url} {platform.release}-pgdg" * (settings.source == "pgdg")
+        uses_pgdg = settings.source == "pgdg"
+        pgdg = f"{settings.pgdg_apt_url} {platform.release}-pgdg" if uses_pgdg else ""
         found = read(AptEffects, names=missing, is_preview=True, pgdg=pgdg)
     else:
         found = dnf.preview(node, missing)

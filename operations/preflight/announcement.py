@@ -136,7 +136,10 @@ def _read_locked_out(node: Node) -> list[str]:
             known = (logins.Login(*fields) for fields in admitted["logins"])
             for login in logins.locked_out(cluster, admitted["lines"], known):
                 clients[f"role {login.role} in database {login.database}"] += login.sessions
-    return [printable(name) + " (connected now)" * bool(n) for name, n in clients.most_common()]
+    return [
+        printable(name) + (" (connected now)" if sessions else "")
+        for name, sessions in clients.most_common()
+    ]
 
 
 def _read_pool_limit(node: Node) -> int | None:

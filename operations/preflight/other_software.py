@@ -110,7 +110,7 @@ def _refuse_overrides(node: Node, paths: list[str], is_deployed: bool) -> None:
 def _overrides(node: Node) -> list[str]:
     """Return the patterns of what a program would use instead of the cluster's own files."""
     configs = [f"{PGBACKREST_DIRECTORY}/{name}" for name in ("pgbackrest.conf", "conf.d/*.conf")]
-    return [*configs * node.uses_pgbackrest, *PIP_PATRONI * node.is_postgres]
+    return [*(configs if node.uses_pgbackrest else ()), *(PIP_PATRONI if node.is_postgres else ())]
 
 
 def _ports(node: Node) -> dict[int, str]:

@@ -60,7 +60,7 @@ def explain(cluster: Cluster, time: float | None) -> None:
 
 def save(name: str, text: str) -> Path:
     """Write a file. One with another text stays, since it may have a reader's additions."""
-    paths = (Path(f"{name}{f'-{number}' * (number > 1)}.md") for number in count(1))
+    paths = (Path(f"{name}-{number}.md" if number > 1 else f"{name}.md") for number in count(1))
     path = next(path for path in paths if not path.exists() or path.read_bytes() == text.encode())
     path.write_bytes(text.encode())
     return path

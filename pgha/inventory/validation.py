@@ -131,7 +131,7 @@ def _cluster_error(model: type[Component], error: ValidationError) -> ClusterErr
     has_unit = first["type"] == "int_parsing"  # such as "30 days"
     return ClusterError(
         f"{model.prefix}{field}{key} cannot be {first['input']!r}",
-        f"Use {'only a number, ' * has_unit}{model.model_fields[str(field)].description}.",
+        f"Use {'only a number, ' if has_unit else ''}{model.model_fields[str(field)].description}.",
     )
 
 

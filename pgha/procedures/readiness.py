@@ -40,7 +40,7 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
         return all(each.stage not in stages for each in needs.get(name, ()))
 
     candidates = [name for name in healthy if name != primary.name and can(name, TAKE_OVER)]
-    followers = [name for name in healthy if can(name, FOLLOW, RETURN * (name == primary.name))]
+    followers = [name for name in healthy if can(name, *_replica_stages(name, primary.name))]
     problems, hint = describe(needs)
     if not candidates:
         return Verdict("failed", "not ready, no member could take over", problems, hint)
@@ -54,6 +54,11 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
     if problems:
         return Verdict("warning", f"at risk, {takes_over}", problems, hint or DEPLOY)
     return Verdict("ok", f"ready, {takes_over}")
+
+
+def _replica_stages(name: str, old_primary: str) -> tuple[str, ...]:
+    """Return the stages that a member passes to stream from the new primary."""
+    return (FOLLOW, RETURN) if name == old_primary else (FOLLOW,)
 
 
 def _down(member: PatroniMember) -> Unmet:
@@ -70,7 +75,7 @@ def obstacles(needs: Needs, old: str, new: str) -> dict[str, list[Unmet]]:
         if name == new:
             is_known = each.need in ("quorum", "peers", *lacking)
             return each.need == "files" or (each.stage in (TAKE_OVER, ARCHIVE) and not is_known)
-        return each.stage in (FOLLOW, RETURN * (name == old)) and each.peer in ("", new)
+        return each.stage in _replica_stages(name, old) and each.peer in ("", new)
 
     found = {name: [each for each in own if matters(name, each)] for name, own in needs.items()}
     return {name: own for name, own in found.items() if own}
@@ -84,5 +89,6 @@ def describe(needs: Needs) -> tuple[list[str], str]:
             names[each].append(name)
     worst = sorted(names, key=lambda each: [*EFFECTS].index(each.stage))[:SHOWN]
     lines = [f"{listed(names[u])} {EFFECTS[u.stage]} ({u.need}): {u.problem}" for u in worst]
-    lines += [f"and {len(names) - SHOWN} more"] * (len(names) > SHOWN)
+    if len(names) > SHOWN:
+        lines.append(f"and {len(names) - SHOWN} more")
     return [*map(printable, lines)], printable(" ".join(dict.fromkeys(u.repair for u in worst)))

@@ -44,7 +44,8 @@ def import_database(
     """
     chosen = [f"--{name}" for name, is_given in steps.items() if is_given]
     if len(chosen) + bool(source) > 1:
-        raise click.UsageError(f"Give only one of {', '.join(['SOURCE'] * bool(source) + chosen)}.")
+        conflicting = ["SOURCE", *chosen] if source else chosen
+        raise click.UsageError(f"Give only one of {', '.join(conflicting)}.")
     if (preview or dump or exclude_schema or exclude_extension) and not source:
         raise click.UsageError("--preview, --dump and --exclude-… need a SOURCE.")
     if no_way_back and not steps["switch"]:

@@ -148,7 +148,7 @@ def failover(name: str | None, preview: bool, confirm: str | None) -> None:
         pgha failover
     """
     data = {"candidate": name and host(name), "confirm": confirm}
-    run("failover", data, *["--dry"] * preview)
+    run("failover", data, *(["--dry"] if preview else []))
 
 
 @command(HEADING)

@@ -39,4 +39,4 @@ def promote(preview: bool, confirm: str | None) -> None:
     \b
         pgha -c lyon site promote
     """
-    run("site promote", {"confirm": confirm}, *["--dry"] * preview)
+    run("site promote", {"confirm": confirm}, *(["--dry"] if preview else []))

@@ -41,7 +41,7 @@ def upgrade(preview: bool, exclude: Sequence[str], yes: bool, **data: Any) -> No
     for name, value in data.items():
         if value is not None and name not in TASKS[task].options.split():
             raise click.UsageError(f"--{name.replace('_', '-')} has no effect in this upgrade")
-    arguments = [*["--dry"] * preview, *excluding(exclude)]
+    arguments = [*(["--dry"] if preview else []), *excluding(exclude)]
     run(task, data, *arguments, confirms=not yes)
 
 

@@ -94,4 +94,6 @@ def _excerpt(line: str, others: Sequence[str]) -> str:
         return line.strip()
     same = [next(n for n, (a, b) in enumerate(zip_longest(line, x)) if a != b) for x in others]
     start = max(max(same, default=0) - WIDTH // 2, 0)
-    return f"{'…' * bool(start)}{line[start:][:WIDTH].strip()}{'…' * (len(line) > start + WIDTH)}"
+    before = "…" if start else ""
+    after = "…" if len(line) > start + WIDTH else ""
+    return f"{before}{line[start:][:WIDTH].strip()}{after}"

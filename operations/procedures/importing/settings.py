@@ -78,7 +78,8 @@ def missing(
     """
     # A deploy gives the objects of postgres to the new owner.
     owner = database if copy["owner"] in RESERVED_ROLES else copy["owner"]
-    owner += "_owner" * (owner in RESERVED_ROLES)
+    if owner in RESERVED_ROLES:
+        owner += "_owner"
 
     def entry(name: str, is_unused: bool = False) -> dict[str, object]:
         if name in copy["roles"] and name not in passwords:

@@ -56,7 +56,7 @@ def announce(move: Move, is_preview: bool) -> None:
     if refusals:
         raise ClusterError("cannot import this database yet", "Nothing was changed. See the list.")
     if is_preview:
-        click.echo(f"Nothing{' else' * has_doubts} prevents this import.")
+        click.echo(f"{'Nothing else' if has_doubts else 'Nothing'} prevents this import.")
         return
     confirm(
         "The copy will lack later writes, so stop the applications of the source first"

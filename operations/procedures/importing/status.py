@@ -23,7 +23,8 @@ def show_status(move: Move) -> bool:
     state = move.state
     click.echo(f"Import of {address.label(state.source)} into the database {state.database}")
     if state.is_canceled or state.is_dump or not move.primary.has_database(state.database):
-        _line("state", f"unfinished: run `pgha import{' --cancel' * state.is_canceled}`")
+        command = "pgha import --cancel" if state.is_canceled else "pgha import"
+        _line("state", f"unfinished: run `{command}`")
         return False
     if fence.is_closed(move.writer):
         _line("writes", "STOPPED on both sides. Unless a switch is running, run `pgha import`")

@@ -117,7 +117,7 @@ def _show(live: Database, file: Path) -> int:
         return 0
     lines = [("table", "rows", "state", "keys")]
     for group in groups:
-        keys = printable(group["keys"]) + " …" * (group["rows"] > SHOWN_KEYS)
+        keys = printable(group["keys"]) + (" …" if group["rows"] > SHOWN_KEYS else "")
         lines.append((printable(group["name"]), f"{group['rows']:,}", group["state"], keys))
     click.echo("\n".join(["", *table(lines), ""]))
     if any(group["rows"] > SHOWN_KEYS for group in groups):

@@ -104,7 +104,8 @@ def _report(
     for each in definitions.missing(live, plan.expected):
         problems.setdefault(each["description"], "is missing")
     others = [other for other in plan.others if other not in problems]
-    others += [count(objects, "large object")] * bool(objects)
+    if objects:
+        others.append(count(objects, "large object"))
     published = live.session.value(
         "SELECT array_agg(DISTINCT pubname) FROM pg_publication_tables WHERE coalesce("
         "pg_partition_root(format('%I.%I', schemaname, tablename)), format('%I.%I', schemaname,"
@@ -115,7 +116,7 @@ def _report(
     click.echo(f"\nThe database {live.name} has {count(len(tops), 'table')} back.")
     kept = [row["line"] for row in live.session.rows("TABLE kept")]
     for heading, items in (("Tables:", lines), ("Also put back:", others)):
-        more = [f"and {len(items) - MOST_LINES} more"] * (len(items) > MOST_LINES)
+        more = [f"and {len(items) - MOST_LINES} more"] if len(items) > MOST_LINES else []
         show(heading, [*map(printable, items[:MOST_LINES]), *more])
     show("Kept under another name, until you drop it:", map(printable, kept))
     show("Not brought back as it was:", (printable(" ".join(each)) for each in problems.items()))

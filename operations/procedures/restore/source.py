@@ -56,7 +56,7 @@ class BackupSource:
     def variables(self) -> list[str]:
         """Return the environment with which pgha-restore-test reads this repository."""
         as_of = [f"PGBACKREST_REPO_TARGET_TIME={self.as_of}"] if self.as_of else []
-        return [f"PGBACKREST_REPO={self.number}"] * (self.number != 1) + as_of
+        return as_of if self.number == 1 else [f"PGBACKREST_REPO={self.number}", *as_of]
 
     @property
     def command(self) -> str:
@@ -151,7 +151,8 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
     if backups is None or archive is None:
         raise ClusterError(
             f"pgBackRest on {source.host} could not read the repository",
-            f"Run `{source.command} info` there to see why." + VERSIONS_HINT * bool(source.as_of),
+            f"Run `{source.command} info` there to see why."
+            + (VERSIONS_HINT if source.as_of else ""),
         )
     if source.as_of and not backups["backups"]:
         raise ClusterError(

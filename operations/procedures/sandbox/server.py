@@ -75,7 +75,7 @@ def _estimate(node: Node, recovery: Recovery) -> str:
 
 
 def _start_server(node: Node, copy: Database) -> None:
-    rules = ("Type=forking", "TimeoutStartSec=10min", *YIELDING * node.is_postgres)
+    rules = ("Type=forking", "TimeoutStartSec=10min", *(YIELDING if node.is_postgres else ()))
     words = confined(
         copy, ["--unit=pgha-copy", *(f"--property={each}" for each in rules)],
         "pg_ctl", "start", "-t", "600", "-D", f"{copy.folder}/data",

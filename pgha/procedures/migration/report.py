@@ -42,7 +42,9 @@ class Report:
 
     def exit_status(self, limit: float) -> int:
         is_too_long = any(block.seconds >= limit for block in self.blocks)
-        return 1 if self.status else TOO_LONG * is_too_long
+        if self.status:
+            return 1
+        return TOO_LONG if is_too_long else 0
 
     def verdict(self, limit: float) -> str:
         long = [each for each in self.blocks if each.seconds >= min(limit, NOTICED_SECONDS)]
@@ -52,15 +54,16 @@ class Report:
             tables = dict.fromkeys(b.table for b in long if b.seconds >= 0.9 * first.seconds)
             start = {READS: "", WRITES: "writes to ", ROWS: "changed rows of "}[first.kind]
             text = f"{start}{some(tables, 3)} would be blocked for about {roughly(first.seconds)}"
-            text += ", which is more than --max-lock allows" * (first.seconds >= limit)
+            if first.seconds >= limit:
+                text += ", which is more than --max-lock allows"
         else:
-            text = "no table would be blocked" + " for more than a moment" * bool(self.blocks)
+            text = "no table would be blocked" + (" for more than a moment" if self.blocks else "")
         if not self.status:
             return text
         errors = [each.error for each in self.statements if each.error]
         causes = [each for each in errors if not each.startswith("current transaction is aborted")]
         cause = _line(causes[-1]) if causes else f"its exit status is {self.status}"
-        return f"the migration would fail: {cause}" + f"; {text}" * bool(long)
+        return f"the migration would fail: {cause}" + (f"; {text}" if long else "")
 
     def lines(self, limit: float) -> Iterator[str]:
         notable = [each for each in self.statements if _matters(each)]
@@ -72,7 +75,7 @@ class Report:
             yield from (f"{'':11}{_line(effect)}" for effect in _effects(each))
         if notable[SHOWN:]:
             yield f"  and {len(notable) - SHOWN:,} more, which --json lists"
-        yield "\n" * bool(notable) + ESTIMATES
+        yield f"\n{ESTIMATES}" if notable else ESTIMATES
         yield self.verdict(limit)
 
     def document(self, limit: float) -> dict[str, Any]:
@@ -105,10 +108,11 @@ def _effects(statement: Statement) -> Iterator[str]:
             groups["reads and writes" if block.kind == READS else block.kind].append(block)
     for kind, blocks in groups.items():
         seconds, tables = max(b.seconds for b in blocks), dict.fromkeys(b.table for b in blocks)
-        cause = ", until its transaction ends" * (seconds > statement.seconds + NOTICED_SECONDS)
+        is_kept = seconds > statement.seconds + NOTICED_SECONDS
+        cause = ", until its transaction ends" if is_kept else ""
         yield f"blocks {kind} of {some(tables, 2)} for {roughly(seconds)}{cause}"
     amounts = {"WAL": statement.wal_bytes, "disk": statement.disk_bytes}
-    costs = [f"rewrites {some(statement.rewrites, 2)}"] * bool(statement.rewrites)
+    costs = [f"rewrites {some(statement.rewrites, 2)}"] if statement.rewrites else []
     costs += [f"{size(used)} of {name}" for name, used in amounts.items() if used >= NOTICED_BYTES]
     if costs:
         yield ", ".join(costs)

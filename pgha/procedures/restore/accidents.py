@@ -87,7 +87,8 @@ def lines(accidents: Sequence[Accident], history: Sequence[HistoryEntry]) -> lis
     for transaction, group in groupby(accidents, lambda each: id_of(each, history)):
         parts = [*group]
         for each in parts[:LINES_PER_TRANSACTION]:
-            number = "" if each["rows"] is None else f"{'~' * each['is_estimate']}{each['rows']:,}"
+            about = "~" if each["is_estimate"] else ""
+            number = "" if each["rows"] is None else f"{about}{each['rows']:,}"
             rows.append((
                 local(each["time"])[:19], printable(each["database"]), each["action"],
                 printable(names.written(each["name"])), number or "-", transaction,

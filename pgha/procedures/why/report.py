@@ -83,10 +83,10 @@ class Report:
     def _title(self) -> str:
         old, new, time = self.incident.old, self.incident.new, local(self.incident.at)
         if not new:
-            last = f"; the last one was {old}" * bool(old)
+            last = f"; the last one was {old}" if old else ""
             return f"No member that answers is the primary at {time:%F %T %Z}{last}"
         if old in ("", new):
-            return f"{new} became the primary{' again' * bool(old)} at {time:%F %T %Z}"
+            return f"{new} became the primary{' again' if old else ''} at {time:%F %T %Z}"
         return f"The primary changed from {old} to {new} at {time:%F %T %Z}"
 
     def _summary(self) -> list[tuple[str, str]]:
