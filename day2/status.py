@@ -7,4 +7,4 @@ from operations import preflight, status
 
 if node := preflight.enter_if_fit():
     status.check_applications(node=node)
-    status.print_status(node=node, findings=preflight.survey().findings)
+    status.print_status(node=node, conditions=preflight.survey().conditions)

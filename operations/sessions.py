@@ -55,7 +55,7 @@ def enter(path: Path, task: str, confirms: bool) -> Cluster:
     ctx_inventory.set(make_inventory_from_files(str(path), cwd=state.cwd))
     state.init(ctx_inventory.get(), config)
     state.add_callback_handler(screen)
-    if run.task().runs_in != ANY:  # otherwise, the gate would have nothing to read
+    if run.task().runs_in != ANY:  # otherwise, the entrance would have nothing to read
         click.get_current_context().call_on_close(partial(disconnect_all, state))
         try:
             hosts.choose()
@@ -68,12 +68,12 @@ def enter(path: Path, task: str, confirms: bool) -> Cluster:
 
 
 def primary() -> Node:
-    """Return the primary that the gate has found."""
+    """Return the primary that the entrance has found."""
     return member(getattr(leader(preflight.survey().members), "name", "the primary"))
 
 
 def member(name: str) -> Node:
-    """Return a host that has passed the gate."""
+    """Return a host that has passed the entrance."""
     if name not in preflight.survey().nodes:
         raise ClusterError(f"could not connect to {name}", "Try ssh to it as the deploying user.")
     return preflight.survey().nodes[name]

@@ -26,7 +26,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.metrics import PROMETHEUS_PORT
-from pgha.procedures.states import Finding
+from pgha.procedures.states import Condition
 from pgha.safety import PatroniMember, leader
 from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
@@ -64,11 +64,13 @@ def check_applications(node: Node) -> None:
 
 
 @operation("Print the cluster status")
-def print_status(node: Node, after_deploy: bool = False, findings: Sequence[Finding] = ()) -> None:
+def print_status(
+    node: Node, after_deploy: bool = False, conditions: Sequence[Condition] = ()
+) -> None:
     """Print the status at the end of this run; the first database host in it reads the status.
 
     + after_deploy: also print what this run has changed
-    + findings: what is unusual about the cluster
+    + conditions: what is unusual about the cluster
     """
     cluster, active = node.cluster, run.active_hosts()
     members = [member for member in cluster.postgres_members if member.name in active]
@@ -79,10 +81,12 @@ def print_status(node: Node, after_deploy: bool = False, findings: Sequence[Find
         needed = _deployed_members(members) if is_last else set()
         reported = _read_members(cluster, needed) if members else []
         if run.task().name == "status" and run.is_given("verify_format", "json"):
-            run.report(json.dumps(_document(node, reported, findings), indent=2))
+            run.report(json.dumps(_document(node, reported, conditions), indent=2))
             return
         lines = (
-            _lines(node, reported, findings) if members else [*unknown, *_unusual(node, findings)]
+            _lines(node, reported, conditions)
+            if members
+            else [*unknown, *_unusual(node, conditions)]
         )
         run.report("\n".join([*lines, *changes]))
         if lost := _unreachable(reported, needed):
@@ -119,13 +123,13 @@ def _unreachable(reported: Sequence[PatroniMember], needed: set[str]) -> list[st
 
 
 def _document(
-    node: Node, reported: Sequence[PatroniMember], findings: Sequence[Finding]
+    node: Node, reported: Sequence[PatroniMember], conditions: Sequence[Condition]
 ) -> dict[str, object]:
     """Return the status for `--json`."""
     cluster, primary = node.cluster, leader(reported)
     verdict = readiness.verdict(node, reported, is_new=False)
     problems = [
-        *(each.problem for each in findings),
+        *(each.problem for each in conditions),
         *(f"{name} is down: {reason}" for name, reason in connection.down().items()),
         *(f"{each.name} is {each.state}" for each in reported if not each.is_healthy),
         *words.summary(_reports(), lambda each: each.level == "failed").problems.splitlines(),
@@ -148,15 +152,15 @@ def _document(
     }
 
 
-def _unusual(node: Node, findings: Sequence[Finding]) -> list[str]:
+def _unusual(node: Node, conditions: Sequence[Condition]) -> list[str]:
     """Return the hosts that are down, outages and unfinished work, each with what to do."""
     down = [f"Warning: {name} is down: {reason}" for name, reason in connection.down().items()]
     lines = ["", *down] if down else []
     if connection.hanging():
         lines.append(f"    HINT: {connection.HANGING_HINT}")
-    for finding in findings:
-        problem, hint = finding.problem, finding.hint
-        if finding.state is State.NO_PRIMARY and (reason := early_failover.obstacle(node)):
+    for condition in conditions:
+        problem, hint = condition.problem, condition.hint
+        if condition.state is State.NO_PRIMARY and (reason := early_failover.obstacle(node)):
             problem, hint = reason, early_failover.BLOCKED_HINT
         lines += ["", f"Warning: {problem}", f"    HINT: {hint}"]
     for name, problem in sorted(_gate_problems().items()):
@@ -200,15 +204,17 @@ def _backlog(cluster: Cluster, reported: Sequence[PatroniMember]) -> list[str]:
     ]
 
 
-def _lines(node: Node, reported: Sequence[PatroniMember], findings: Sequence[Finding]) -> list[str]:
+def _lines(
+    node: Node, reported: Sequence[PatroniMember], conditions: Sequence[Condition]
+) -> list[str]:
     cluster = node.cluster
     return [
         "",
         f"Cluster {cluster.general.name}",
         "",
-        *_members(cluster, reported, findings),
+        *_members(cluster, reported, conditions),
         *_failover(node, reported),
-        *_unusual(node, findings),
+        *_unusual(node, conditions),
         *_backlog(cluster, reported),
         *_sites(cluster),
         "",
@@ -281,11 +287,11 @@ def changes_table(changes: Mapping[str, Sequence[str]], is_preview: bool = False
 
 
 def _members(
-    cluster: Cluster, reported: Sequence[PatroniMember], findings: Sequence[Finding]
+    cluster: Cluster, reported: Sequence[PatroniMember], conditions: Sequence[Condition]
 ) -> list[str]:
     """Return a table in the terms of `patronictl list`."""
     members = {member.name: member for member in reported}
-    kept = [each.host for each in findings if each.state is State.WAY_BACK]
+    kept = [each.host for each in conditions if each.state is State.WAY_BACK]
     rows = [("Member", "Host", "Role", "State", "TL", "Lag")]
     for name in cluster.rest_urls:
         member = members.get(name)

@@ -41,5 +41,5 @@ def literal(text: str) -> str:
     return f"'{quoted}'"
 
 
-def array(texts: Iterable[str]) -> str:
-    return f"ARRAY[{', '.join(map(literal, texts))}]::text[]"
+def array(values: Iterable[object], kind: str = "text") -> str:
+    return f"ARRAY[{', '.join(literal(str(value)) for value in values)}]::{kind}[]"

@@ -6,5 +6,5 @@
     records.py    the format of WAL
     search.py     counts what each transaction has done
     catalog.py    the name that a table had at any moment
-    findings.py   decides what is an accident
+    detection.py  decides what is an accident
 """

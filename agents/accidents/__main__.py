@@ -10,7 +10,7 @@ from typing import Any, TypedDict
 from ..common import formats
 from . import images, records
 from .catalog import CATALOGS, TABLES, Key, Pages, Row
-from .findings import Findings
+from .detection import Detector
 from .search import Search
 from .segments import ProgramError, Segments
 
@@ -51,13 +51,13 @@ def main() -> None:
     while True:  # more than once only if VACUUM FULL has rewritten a catalog several times
         decompress = source.decompress if request["version"] >= 16 else images.decompress
         pages = Pages(request["version"], files, decompress)
-        findings = Findings(live, request["since"], request["until"])
-        gaps = _read(source, names, Search(request["version"], pages, findings))
+        detector = Detector(live, request["since"], request["until"])
+        gaps = _read(source, names, Search(request["version"], pages, detector))
         if not pages.has_missed_a_file:
             break
     if gaps and len(gaps) == len(names):
         sys.exit(f"could not read any WAL: {gaps[names[-1]]}")
-    _print(accidents=findings.accidents(), notes=sorted(findings.notes), gaps=gaps)
+    _print(accidents=detector.accidents(), notes=sorted(detector.notes), gaps=gaps)
 
 
 def _read(source: Segments, names: Sequence[str], search: Search) -> dict[str, str]:

@@ -5,7 +5,7 @@ from struct import Struct, iter_unpack, unpack_from
 
 from . import records
 from .catalog import DATABASES, TABLES, Pages
-from .findings import MIN_ROWS, MOVE, Findings, Transaction
+from .detection import MIN_ROWS, MOVE, Detector, Transaction
 from .records import (
     ABORT,
     ABORT_PREPARED,
@@ -46,8 +46,8 @@ DELETE_DATA, DELETE_FLAGS, COMMIT_DATA, COMMIT_FLAGS = 44, 53, 24, 34
 class Search:
     """Reads chunks of WAL in their order."""
 
-    def __init__(self, version: int, pages: Pages, findings: Findings) -> None:
-        self.version, self._pages, self._findings = version, pages, findings
+    def __init__(self, version: int, pages: Pages, detector: Detector) -> None:
+        self.version, self._pages, self._detector = version, pages, detector
         self._open: defaultdict[int, Transaction] = defaultdict(Transaction)
         # The changes of rows in this chunk, as (action, database, file): by transaction, and of
         # all committed transactions that are too small for an accident.
@@ -58,7 +58,7 @@ class Search:
     def skip_gap(self) -> None:
         self._unfinished.clear()
         self._pages.forget()
-        self._findings.skip_gap()
+        self._detector.skip_gap()
 
     def read(self, chunk: Chunk) -> None:
         if self._unfinished and chunk.continued:
@@ -114,7 +114,7 @@ class Search:
 
     def _count_small(self) -> None:
         if self._small:
-            self._findings.count(Counter(self._small))
+            self._detector.count(Counter(self._small))
             self._small.clear()
 
     def _apply(self, record: Record) -> None:
@@ -150,7 +150,7 @@ class Search:
             return
         if change and record.kind == INPLACE:
             self._count_small()
-            self._findings.estimate(change)
+            self._detector.estimate(change)
         elif change:
             self._open[record.xid].changes.append(change)
 
@@ -170,4 +170,4 @@ class Search:
                 stop = self._pages.invalidated.pop(change.key.oid, change.lsn)
                 self._pages.forget(change.key.oid)
         self._count_small()
-        self._findings.commit(whole, end, record.lsn, stop)
+        self._detector.commit(whole, end, record.lsn, stop)

@@ -32,7 +32,7 @@ from operations.checks import (
     watchdog,
 )
 from operations.checks.report import print_report
-from operations.checks.result import NOTHING, Check, Findings
+from operations.checks.result import NOTHING, Check, Readings
 from operations.util.reading import forget
 from operations.util.run_state import per_run
 from pgha.cluster import Node
@@ -117,24 +117,24 @@ CHECKS = (
 )  # fmt: skip
 
 
-_findings = per_run(lambda: Findings(dict))
+_readings = per_run(lambda: Readings(dict))
 
 
 def deploy(node: Node, secrets: Secrets) -> None:
-    findings = _findings()
-    run_checks(node=node, secrets=secrets, checks=CHECKS, findings=findings)
+    readings = _readings()
+    run_checks(node=node, secrets=secrets, checks=CHECKS, readings=readings)
     # If the host that runs a check for all of them is lost meanwhile, the next one runs it here.
     first = [check for check in CHECKS if check.scope == "first"]
-    run_checks(node=node, secrets=secrets, checks=first, findings=findings)
-    print_report(node=node, checks=CHECKS, findings=findings)
+    run_checks(node=node, secrets=secrets, checks=first, readings=readings)
+    print_report(node=node, checks=CHECKS, readings=readings)
 
 
 @operation("Run the health checks")
-def run_checks(node: Node, secrets: Secrets, checks: Sequence[Check], findings: Findings) -> None:
-    """Add what the health checks need from this host to `findings`, one check after the other."""
+def run_checks(node: Node, secrets: Secrets, checks: Sequence[Check], readings: Readings) -> None:
+    """Add what the health checks need from this host to `readings`, one check after the other."""
     collected: dict[object, Any] = {}  # some checks evaluate the same facts
     for check in checks if state.is_executing else ():
-        members, found = node.cluster.group(check.group), findings[check.name]
+        members, found = node.cluster.group(check.group), readings[check.name]
         if check.scope == "first" and (found or not run.first_of(members)):
             continue
         if node.host in members and node.name in run.active_hosts():

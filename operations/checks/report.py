@@ -13,7 +13,7 @@ from pyinfra.api import OperationError
 
 from facts.services import LastError
 from operations import operation, run
-from operations.checks.result import Check, CheckResult, Findings, result
+from operations.checks.result import Check, CheckResult, Readings, result
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.text import wrapped
@@ -38,13 +38,13 @@ Results = Sequence[tuple[str, CheckResult]]
 
 
 @operation("Print the report")
-def print_report(node: Node, checks: Sequence[Check], findings: Findings) -> None:
+def print_report(node: Node, checks: Sequence[Check], readings: Readings) -> None:
     """Evaluate what the hosts collected, print the results once, and fail if a check failed."""
     cluster = node.cluster
     if state.is_executing and run.first_of(cluster.hosts):
         results = [("hosts", _hosts(cluster))]
         for check in checks:
-            outcomes = evaluate(cluster, check, findings[check.name])
+            outcomes = evaluate(cluster, check, readings[check.name])
             results += [(check.name, explain(cluster, check, outcome)) for outcome in outcomes]
         results = with_causes(results)
         if run.task().name != "check":
@@ -95,12 +95,12 @@ def hosts(
     return result(evidence, problems, " ".join(dict.fromkeys(hints)))
 
 
-def evaluate(cluster: Cluster, check: Check, findings: Mapping[str, Any]) -> list[CheckResult]:
+def evaluate(cluster: Cluster, check: Check, readings: Mapping[str, Any]) -> list[CheckResult]:
     """Return the results of a check, in the order of the inventory.
 
-    + findings: what `check.collect` returned, by host name
+    + readings: what `check.collect` returned, by host name
     """
-    ordered = {m.name: findings[m.name] for m in cluster.hosts if m.name in findings}
+    ordered = {m.name: readings[m.name] for m in cluster.hosts if m.name in readings}
     if check.scope == "all":
         results = [check.evaluate(cluster, ordered)]
     else:

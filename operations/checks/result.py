@@ -65,5 +65,5 @@ class Check:
 NOTHING = object()
 """What `collect` returns on a host that has nothing to report."""
 
-Findings = defaultdict[str, dict[str, Any]]
+Readings = defaultdict[str, dict[str, Any]]
 """What the hosts of this run found, by check and host name."""

@@ -24,7 +24,7 @@ from operations.preflight import (
     releases,
     site,
 )
-from operations.preflight.gate import enter, enter_if_fit, survey
+from operations.preflight.entrance import enter, enter_if_fit, survey
 from operations.secrets import (
     SECRETS_LOST,
     load_secrets,
@@ -48,20 +48,7 @@ from pgha.systems.platforms import Support
 from pgha.tasks import RENEWAL
 from pgha.tls import CA_FILE, require_same_time, utc_now
 
-__all__ = [
-    "SSH_PORT",
-    "Host",
-    "HostIdentity",
-    "KnownFilesAndUnits",
-    "check",
-    "check_running",
-    "enter",
-    "enter_if_fit",
-    "lock",
-    "platforms",
-    "read_together",
-    "survey",
-]
+__all__ = ["check", "check_running", "enter", "enter_if_fit", "survey"]
 
 
 @report_errors()

@@ -29,7 +29,7 @@ from pgha.cluster import Node
 
 
 def of_a_deploy(node: Node) -> list[Request]:
-    """Return what preflight reads in advance, in the command of the gate."""
+    """Return what preflight reads in advance, in the command of the entrance."""
     cluster, address = node.cluster, node.host.address
     identities = cluster.identities(node.host)
     directories = [identity.directory for identity in identities]

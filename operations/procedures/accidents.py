@@ -16,7 +16,7 @@ import click
 
 from agents import accidents as agent
 from agents.accidents.__main__ import Request
-from agents.accidents.findings import MIN_ROWS, MIN_SHARE, Accident
+from agents.accidents.detection import MIN_ROWS, MIN_SHARE, Accident
 from facts.catalog import CatalogRows, ControlFile, KeyedTables
 from facts.each_database import EachDatabase
 from facts.patroni import PatroniStatus

@@ -24,7 +24,7 @@ from random import Random
 from statistics import median
 from unittest.mock import patch
 
-from chaos import archive, baseline, catalogue
+from chaos import catalogue
 from chaos.catalogue import FAULTS
 from chaos.fault import Fault
 from chaos.steps import in_order, set_early_failover
@@ -32,6 +32,7 @@ from chaos.trial import RECOVERY, Trial
 from tests.bench import failover_page
 from tests.bench.deploy import TESTBED, BenchError, attempt, run_testbed, say
 from tests.bench.failover_page import AFTER_TTL, MEASURED, Record
+from tests.chaos import archive, baseline
 from tests.testbed import control
 from tests.testbed.control import ROOT
 from tests.testbed.hosts import STATE

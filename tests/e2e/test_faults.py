@@ -21,11 +21,12 @@ from typing import Any
 
 import pytest
 
-from chaos import archive, baseline, catalogue
+from chaos import catalogue
 from chaos.fault import Fault
 from chaos.trial import INVARIANTS, Trial
 from pgha.procedures.why.causes import Cause
 from tests.bench.failover_page import Record
+from tests.chaos import archive, baseline
 from tests.e2e.support import patroni_from_pypi
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import pgha

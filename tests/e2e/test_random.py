@@ -15,8 +15,8 @@ from random import Random
 
 import pytest
 
-from chaos import search
 from chaos.target import Target, TargetError
+from tests.chaos import search
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from chaos import archive
+from tests.chaos import archive
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import archive_wal

@@ -31,7 +31,7 @@ from operations.checks import (
 )
 from operations.checks import etcd as etcd_check
 from operations.checks import patroni as patroni_check
-from operations.checks.result import CheckResult, Findings
+from operations.checks.result import CheckResult, Readings
 from pgha.cluster import Cluster
 from pgha.procedures.upgrade.minor import Update
 from pgha.safety import EtcdMember, PatroniMember
@@ -193,11 +193,11 @@ def test_a_pending_security_update_is_a_warning(cluster: Cluster) -> None:
 
 
 def test_an_untested_version_is_a_warning(cluster: Cluster) -> None:
-    check, findings = next(c for c in checks.CHECKS if c.name == "versions"), Findings(dict)
+    check, readings = next(c for c in checks.CHECKS if c.name == "versions"), Readings(dict)
     facts = {"PackageUpdates": [], "InstalledPackages": {"patroni": "1:4.10.0-1"}}
-    arguments = {"checks": [check], "findings": findings}
+    arguments = {"checks": [check], "readings": readings}
     harness.run(checks.run_checks, {"facts": facts, "arguments": arguments})
-    expect(hosts.versions(cluster, findings["versions"]), "warning", "Patroni 4.10.0 is newer")
+    expect(hosts.versions(cluster, readings["versions"]), "warning", "Patroni 4.10.0 is newer")
 
 
 def test_unreadable_package_lists_are_a_warning(cluster: Cluster) -> None:
@@ -216,10 +216,10 @@ def test_a_vulnerability_behind_the_firewall_is_no_warning(cluster: Cluster) -> 
 def test_hosts_report_only_security_updates_of_the_clusters_packages(cluster: Cluster) -> None:
     check = next(check for check in checks.CHECKS if check.name == "versions")
     updates = [FIX, FIX._replace(package="openssl"), Update("haproxy", "3.0.11", "3.0.12")]
-    findings = Findings(dict)
+    readings = Readings(dict)
     case = {"host": "haproxy", "facts": {"PackageUpdates": updates}}
-    harness.run(checks.run_checks, {**case, "arguments": {"checks": [check], "findings": findings}})
-    assert findings["versions"] == {"haproxy": hosts.Versions("", [FIX])}
+    harness.run(checks.run_checks, {**case, "arguments": {"checks": [check], "readings": readings}})
+    assert readings["versions"] == {"haproxy": hosts.Versions("", [FIX])}
     assert hosts.versions(cluster, {}) is None
 
 
@@ -351,11 +351,11 @@ def test_patroni_gets_two_loops_to_report_a_synchronous_standby(cluster: Cluster
     early = dict.fromkeys(urls, view(*ASYNCHRONOUS))
     check = next(check for check in checks.CHECKS if check.name == "patroni")
     facts = {"PatroniViews": {"in turn": [early, healthy]}}
-    findings = Findings(dict)
+    readings = Readings(dict)
     with patch("operations.checks.time.sleep"):
-        arguments = {"checks": [check], "findings": findings}
+        arguments = {"checks": [check], "readings": readings}
         harness.run(checks.run_checks, {"facts": facts, "arguments": arguments})
-    assert patroni_check.evaluate(cluster, *findings["patroni"]["node1"]).status == "ok"
+    assert patroni_check.evaluate(cluster, *readings["patroni"]["node1"]).status == "ok"
 
 
 def test_an_election_of_etcd_is_no_failure(cluster: Cluster) -> None:
@@ -367,26 +367,26 @@ def test_an_election_of_etcd_is_no_failure(cluster: Cluster) -> None:
         "EtcdStatus": [{"endpoint": leader, "is_leader": True, "version": "3.7.1", "db_bytes": 0}],
         "EtcdAlarms": [],
     }
-    findings = Findings(dict)
+    readings = Readings(dict)
     with patch("operations.checks.time.sleep"):
-        arguments = {"checks": [check], "findings": findings}
+        arguments = {"checks": [check], "readings": readings}
         harness.run(checks.run_checks, {"facts": facts, "arguments": arguments})
-    assert etcd_check.evaluate(cluster, *findings["etcd"]["node1"]).status == "ok"
+    assert etcd_check.evaluate(cluster, *readings["etcd"]["node1"]).status == "ok"
 
 
 def test_another_host_collects_for_a_lost_one(cluster: Cluster) -> None:
     check = next(check for check in checks.CHECKS if check.name == "patroni")
     healthy = view(*(member(name) for name in ("node1", "node2", "node3")))
     views = {cluster.rest_url(host): healthy for host in cluster.postgres_members}
-    findings = Findings(dict)
-    arguments = {"checks": [check], "findings": findings}
+    readings = Readings(dict)
+    arguments = {"checks": [check], "readings": readings}
     case = {"host": "node2", "facts": {"PatroniViews": views}, "arguments": arguments}
     harness.run(checks.run_checks, case)
-    assert not findings["patroni"]
+    assert not readings["patroni"]
     harness.run(checks.run_checks, case | {"active": ["node2", "node3"]})
-    assert [*findings["patroni"]] == ["node2"]
+    assert [*readings["patroni"]] == ["node2"]
     harness.run(checks.run_checks, case | {"host": "node1"})
-    assert [*findings["patroni"]] == ["node2"]
+    assert [*readings["patroni"]] == ["node2"]
 
 
 # --- routing ----------------------------------------------------------------------------------

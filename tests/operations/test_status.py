@@ -54,8 +54,8 @@ Last backup: full 20250101-010000F, 2025-01-01 01:00 UTC, 30 MiB
 def test_status_says_why_no_member_is_promoted(capsys: pytest.CaptureFixture[str]) -> None:
     members = {"node1": "replaying", "node2": "unreachable", "node3": "replaying"}
     gate = Gate(True, "no member is promoted: the last commit may be only on node2", [])
-    facts, findings = {"PatroniStatus": members, "GateState": gate}, [*states.of_members([], {})]
-    screen = printed(capsys, facts=facts, arguments={"findings": findings})
+    facts, found = {"PatroniStatus": members, "GateState": gate}, [*states.of_members([], {})]
+    screen = printed(capsys, facts=facts, arguments={"conditions": found})
     assert "\n\nWarning: no member is promoted: the last commit may be only on node2\n" in screen
 
 

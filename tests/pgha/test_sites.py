@@ -12,7 +12,7 @@ from agents.site_guard.lag import Lag
 from facts.sites import Sites
 from operations import checks, haproxy
 from operations.checks import site as check
-from operations.checks.result import Findings
+from operations.checks.result import Readings
 from operations.pgbackrest import hosts
 from pgha import sites
 from pgha.cluster import ARCHIVE_PUSH
@@ -150,10 +150,10 @@ def test_the_check_waits_for_a_lag_but_not_for_a_lost_site(first, status):
     readings = [(first, Lag([(1, 8), (16, 1 << 24)], 8)), (other, Lag([(20, 1 << 24)], 1 << 24))]
     (row,) = (each for each in checks.CHECKS if each.name == "site")
     row = replace(row, collect=lambda *_: (Sites(own, *readings.pop(0)), OWN))
-    findings = Findings(dict)
+    collected = Readings(dict)
     case = {"cluster": {"cluster_standby": "../lyon"}}
     with patch("operations.checks.time.sleep"):
         harness.run(
-            checks.run_checks, case | {"arguments": {"checks": [row], "findings": findings}}
+            checks.run_checks, case | {"arguments": {"checks": [row], "readings": collected}}
         )
-    assert check.evaluate(FIRST, *findings["site"]["node1"]).status == status
+    assert check.evaluate(FIRST, *collected["site"]["node1"]).status == status

@@ -391,7 +391,7 @@ def install(description: str, kind: type[Simulation] = Simulation) -> None:
 
 
 def _replace_sessions(simulation: Simulation) -> None:
-    """Replace what talks to PostgreSQL itself. All that comes after the gate."""
+    """Replace what talks to PostgreSQL itself. All that comes after the entrance."""
 
     def note(*_: object) -> Any:
         simulation.note(simulation.primary, "SQL")

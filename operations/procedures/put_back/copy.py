@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -23,7 +23,6 @@ from pgha.errors import ClusterError
 from pgha.postgres.session import GROUPS, conninfo, options
 from pgha.procedures.restore.targets import Target
 from pgha.procedures.upgrade.major import at_version
-from pgha.sql import literal
 from pgha.systems.platforms import version_of
 from pgha.text import size, some
 
@@ -35,10 +34,6 @@ LAST_LINES = 10  # of a restore that has failed
 def sql(name: str) -> str:
     """Return the SQL in a file of templates/put_back."""
     return (PROJECT / "templates" / "put_back" / f"{name}.sql").read_text()
-
-
-def array(values: Sequence[object], kind: str = "oid") -> str:
-    return f"ARRAY[{', '.join(literal(str(value)) for value in values)}]::{kind}[]"
 
 
 @dataclass(frozen=True)

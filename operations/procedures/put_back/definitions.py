@@ -10,10 +10,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from operations.procedures.put_back.copy import Database, array
+from operations.procedures.put_back.copy import Database
 from pgha.procedures.restore import contents
 from pgha.procedures.restore.contents import Entry
-from pgha.sql import literal
+from pgha.sql import array, literal
 
 DUMP = "data/pgha-schema.dump"  # it is removed with the copy
 
@@ -53,10 +53,10 @@ def of(
     dump = copy.command("pg_dump", "-Fc", "--schema-only", "--encoding=UTF8", "-f", DUMP)
     listing = copy.tools.command("pg_restore", "--list", "--verbose", DUMP)
     entries = contents.parse(_output(copy, f"{dump} && {listing}"))
-    parts = copy.session.rows(f"SELECT * FROM pg_temp.parts({array(tables)})")
+    parts = copy.session.rows(f"SELECT * FROM pg_temp.parts({array(tables, 'oid')})")
     own = {(part["class"], part["id"]) for part in parts}
     expected = copy.session.rows(
-        f"SELECT d.* FROM pg_temp.dependents({array(tables)}, {array(schemas)}) o,"
+        f"SELECT d.* FROM pg_temp.dependents({array(tables, 'oid')}, {array(schemas, 'oid')}) o,"
         " pg_temp.described(o.class, o.id, o.sub) d"
     )
     dependents = {(each["class"], each["id"]) for each in expected if not each["sub"]}

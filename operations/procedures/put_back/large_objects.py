@@ -2,8 +2,9 @@
 
 from collections.abc import Sequence
 
-from operations.procedures.put_back.copy import Database, array, sql
+from operations.procedures.put_back.copy import Database, sql
 from operations.util.screen import step
+from pgha.sql import array
 
 
 def put_back(copy: Database, live: Database, tables: Sequence[int]) -> int:
@@ -11,7 +12,7 @@ def put_back(copy: Database, live: Database, tables: Sequence[int]) -> int:
     used = copy.session.value(f"""
         SELECT string_agg(format('SELECT %I::oid FROM %s', attname, attrelid::regclass), ' UNION ')
         FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-        WHERE attrelid = ANY ({array(tables)}) AND attnum > 0
+        WHERE attrelid = ANY ({array(tables, "oid")}) AND attnum > 0
             AND 'oid'::regtype IN (t.oid, typbasetype)
     """)
     if not used:

@@ -15,13 +15,13 @@ from typing import Any
 import click
 
 from operations.procedures.put_back import choice, large_objects
-from operations.procedures.put_back.copy import Database, array, naming_search_path, restored, sql
+from operations.procedures.put_back.copy import Database, naming_search_path, restored, sql
 from operations.procedures.put_back.tables import LOCK_TIMEOUT
 from operations.procedures.restore.source import BackupSource
 from operations.util.screen import ask, step, tell
 from pgha.errors import ClusterError
 from pgha.procedures.restore.targets import Target
-from pgha.sql import literal
+from pgha.sql import array, literal
 from pgha.text import count, printable, table
 from pgha.wal import format_lsn
 
@@ -69,7 +69,7 @@ def _save_versions(copy: Database, live: Database, texts: Sequence[str]) -> list
     named = choice.tables(copy, live, texts)
     copy.session.run(sql("rows"))
     tables = []
-    for each in copy.session.value(f"ARRAY(SELECT pg_temp.compared({array(named)}))"):
+    for each in copy.session.value(f"ARRAY(SELECT pg_temp.compared({array(named, 'oid')}))"):
         if not (problem := live.session.value(f"pg_temp.obstacle({literal(json.dumps(each))})")):
             tables.append(each)
         elif each["id"] in named:

@@ -8,11 +8,11 @@ from typing import Any
 import click
 
 from operations.procedures.put_back import choice, definitions, large_objects
-from operations.procedures.put_back.copy import Database, array, naming_search_path, sql
+from operations.procedures.put_back.copy import Database, naming_search_path, sql
 from operations.procedures.put_back.definitions import Definitions
 from operations.util.screen import show, step, warn
 from pgha.errors import ClusterError
-from pgha.sql import literal
+from pgha.sql import array, literal
 from pgha.systems.platforms import version_of
 from pgha.text import count, printable, some
 
@@ -29,10 +29,10 @@ def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -
         named, schemas = choice.tables(copy, live, texts), choice.schemas(copy, texts)
         copy.session.run(sql("objects"))
         live.session.run(sql("objects") + sql("set_aside"))
-        tables = copy.session.rows(f"SELECT * FROM pg_temp.family({array(named)})")
+        tables = copy.session.rows(f"SELECT * FROM pg_temp.family({array(named, 'oid')})")
         oids, names = [table["id"] for table in tables], [table["name"] for table in tables]
         plan = definitions.of(copy, live, oids, [*schemas.values()])
-        present = f"ARRAY(SELECT to_regclass(n) FROM unnest({array(names, 'text')}) n)::oid[]"
+        present = f"ARRAY(SELECT to_regclass(n) FROM unnest({array(names)}) n)::oid[]"
         replaced = live.session.rows(f"SELECT * FROM pg_temp.family({present})")
     for table in (*tables, *replaced):
         if table["manager"]:
@@ -45,16 +45,16 @@ def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -
             f"This replaces {some(table['name'] for table in replaced if table['is_top'])}."
             " Queries wait until it is done, and later changes are only in the kept table"
         )
-    taken = copy.session.value(f"SELECT pg_temp.relation_names({array(oids)})")
+    taken = copy.session.value(f"SELECT pg_temp.relation_names({array(oids, 'oid')})")
     live.session.run(
         f"BEGIN; {LOCK_TIMEOUT}; CREATE ROLE {CREATOR} SUPERUSER;"
-        f" SELECT pg_temp.set_aside({present}, {array(taken, 'text')}, 'replaced_{stamp}')"
+        f" SELECT pg_temp.set_aside({present}, {array(taken)}, 'replaced_{stamp}')"
     )
     _create(copy, live, plan, tables)
     live.session.run(
         "INSERT INTO problems SELECT 'index ' || name, 'is new, because the parent needs it'"
         f" FROM unnest(pg_temp.relation_names({present})) name"
-        f" WHERE name <> ALL ({array(taken, 'text')})"
+        f" WHERE name <> ALL ({array(taken)})"
     )
     objects = large_objects.put_back(copy, live, oids)
     live.session.run(f"RESET ROLE; REASSIGN OWNED BY {CREATOR} TO postgres; DROP ROLE {CREATOR}")

@@ -95,7 +95,7 @@ def confirm_plan(
     plan, summary = make_plan(hosts)
     if plan.host:  # "" if an undo only cancels a restore: it stops no member
         _refuse_without_quorum(node.cluster)
-        notes = (f"{f.problem}; {NOTES[f.state]}" for f in found.findings if f.state in NOTES)
+        notes = (f"{c.problem}; {NOTES[c.state]}" for c in found.conditions if c.state in NOTES)
         summary += fields(("note", note) for note in notes)
     require_confirmation(node.cluster.general.name, ["", *summary])
     return plan

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from itertools import groupby
 from shlex import join
 
-from agents.accidents.findings import Accident
+from agents.accidents.detection import Accident
 from pgha.errors import ClusterError
 from pgha.procedures.restore import names
 from pgha.procedures.restore.pitr import HistoryEntry

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, strategies
 
 from agents.accidents import records
-from agents.accidents.findings import Accident
+from agents.accidents.detection import Accident
 from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, names, pitr
 from pgha.procedures.restore.targets import parse_target

@@ -106,7 +106,7 @@ class Commit(NamedTuple):
     locked: set[int]
 
 
-class Findings:
+class Detector:
     """The commits between two times that may be accidents.
 
     + live: the catalogs of the running cluster, from before the end of the WAL

@@ -24,7 +24,7 @@ from pgha.cluster import SSH_PORT, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.procedures import states
-from pgha.procedures.states import Finding
+from pgha.procedures.states import Condition
 from pgha.safety import PatroniMember, leader
 from pgha.systems import platforms
 from pgha.tasks import ANY, OUTAGES, State, command
@@ -43,7 +43,7 @@ class Survey:
     leaving: Sequence[Host] = ()
     work: dict[str, states.Work] = field(default_factory=dict)
     members: list[PatroniMember] = field(default_factory=list)
-    findings: list[Finding] = field(default_factory=list)
+    conditions: list[Condition] = field(default_factory=list)
 
     @property
     def primary(self) -> str:
@@ -51,7 +51,7 @@ class Survey:
 
     @property
     def present(self) -> State:
-        return State(sum(finding.state.value for finding in self.findings))
+        return State(sum(condition.state.value for condition in self.conditions))
 
 
 survey = per_run(Survey)
@@ -96,10 +96,10 @@ def _pass(more: More, leaving: Sequence[Host], drops_unfit: bool) -> None:
         found.nodes = {name: disks.in_subdirectory(node) for name, node in found.nodes.items()}
         _look(found, more)
     obstacles = task.obstacles(found.present)
-    for finding in found.findings:
-        if finding.state & obstacles:
-            problem = f"cannot run `{command(task.name)}`: {finding.problem}"
-            raise ClusterError(problem, finding.hint)
+    for condition in found.conditions:
+        if condition.state & obstacles:
+            problem = f"cannot run `{command(task.name)}`: {condition.problem}"
+            raise ClusterError(problem, condition.hint)
 
 
 def _on_each(names: Iterable[str], function: Callable[[str], T]) -> dict[str, T | ClusterError]:
@@ -131,7 +131,7 @@ def _look(found: Survey, more: More) -> None:
             found.work[name] = work
         elif task.runs_in != ANY:
             raise ClusterError(f"could not read the state of {name}", "Connect with ssh.")
-    found.findings = states.of_hosts(found.work)
+    found.conditions = states.of_hosts(found.work)
     if matters & OUTAGES:
         _add_outages(found)
 
@@ -170,7 +170,7 @@ def _add_outages(found: Survey) -> None:
     voters = [node.host for node in nodes.values() if node.is_etcd]
     votes = (read(EtcdHasLeader, v.name, url=cluster.etcd_client_url(v)) for v in voters)
     if not any(votes) and (voters or any(each.name in down for each in cluster.etcd_members)):
-        found.findings.append(states.without_quorum())
+        found.conditions.append(states.without_quorum())
     # A host that was never deployed has no CA, so it could not query the others.
     sources = [name for name in _sources(nodes) if name in found.work]
     source = min(sources, key=lambda name: not found.work[name].cas, default=None)
@@ -184,7 +184,7 @@ def _add_outages(found: Survey) -> None:
     # These procedures pause Patroni themselves, and resume it.
     own = State.PAUSED if found.present & (State.UPGRADE | State.ADOPTION) else None
     if source or cluster.rest_urls.keys() & down.keys():
-        found.findings += [f for f in states.of_members(found.members, imports) if f.state != own]
+        found.conditions += [f for f in states.of_members(found.members, imports) if f.state != own]
 
 
 def _identify(this_host: Host) -> Node:
