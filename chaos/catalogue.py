@@ -354,7 +354,8 @@ DOUBLE: dict[str, Fault] = {
             in_order(on(1, PROMOTE_BY_HAND), last(1), on(0, CUT_POWER), on(1, DEMOTE_BY_HAND),
                      last(BEYOND_TTL - 5), on(1, FAIL_OVER)),
             in_order(on(1, patronictl("resume")), on(0, power("start"))),
-            clean_up=on(1, one_by_one(STOP_PATRONI, START_PATRONI)),  # pg_ctl has left its unit
+            # After pg_ctl, PostgreSQL runs outside Patroni's unit.
+            clean_up=on(1, one_by_one(STOP_PATRONI, START_PATRONI)),
             duration=5, is_slow=True, cause=Cause.POWER,
         ),
     )

@@ -56,7 +56,8 @@ def _of_own_output(process: Callable[[Any, list[str]], T]) -> Callable[[Any, lis
     @wraps(process)
     def process_own(fact: FactBase[T], output: list[str]) -> T:
         lines = own_output(output)
-        if lines == [_MISSING_COMMAND_MARKER]:  # pyinfra itself expects it without a banner
+        # pyinfra recognizes this marker only if no banner precedes it.
+        if lines == [_MISSING_COMMAND_MARKER]:
             raise MissingCommandError(fact.name)
         return process(fact, lines) if lines else fact.default()
 

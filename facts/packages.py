@@ -64,7 +64,8 @@ class Transaction(NamedTuple):
     added: list[str]
     upgraded: list[str]
     removed: list[str]
-    unknown: list[str]  # to a preview that has reached all repositories
+    # Packages that no repository has. Only a preview that has reached all repositories lists any.
+    unknown: list[str]
     versions: dict[str, str]  # of the added and upgraded ones
 
 

@@ -72,7 +72,8 @@ def configure(node: Node) -> Commands:
         File(CONFIG, content, check="haproxy -c -f {}"),
         File(DROP_IN, drop_in),
     ]
-    if has_selinux:  # it does not let systemd create the mount point
+    # SELinux does not let systemd create the mount point.
+    if has_selinux:
         desired.insert(0, File(LOG, "The system's log is mounted here.\n", "haproxy", "haproxy"))
     # A reload starts new workers, which also read the CA file again.
     trusted = unique((CA_FILE, node.cluster.server_ca_file))

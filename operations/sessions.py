@@ -45,7 +45,8 @@ def enter(path: Path, task: str, confirms: bool) -> Cluster:
     from pyinfra_cli.inventory import make_inventory_from_files
 
     os.environ["PYINFRA_PROGRESS"] = "off"
-    gevent.get_hub().NOT_ERROR += (KeyboardInterrupt,)  # the command reports it
+    # `pgha` reports an interruption itself, so gevent must print no traceback.
+    gevent.get_hub().NOT_ERROR += (KeyboardInterrupt,)
     state, config, screen = State(), Config(), Screen(sys.stderr, confirms)
     state.cwd = str(path.parent)
     ctx_state.set(state)

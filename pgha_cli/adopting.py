@@ -64,7 +64,8 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
 def _repository_path(folder: Path, user: str) -> str:
     """Return the default, unless the repository host has old backups there."""
     ((_, data),) = runpy.run_path(str(folder / "inventory.py"))["pgbackrest"]
-    with suppress(ClusterError):  # the preview follows, and reports it
+    # The preview that follows reports the same error.
+    with suppress(ClusterError):
         if _read(data["ssh_hostname"], user)["archives"]:
             return beside_backups(REPOSITORY)
     return str(REPOSITORY)

@@ -90,7 +90,8 @@ def _problems(error: click.ClickException | None) -> list[str]:
     if isinstance(error, UnexpectedMixin):
         return [f"Error: {type(error.exception).__name__}: {error.exception}"]
     found = failures() or ([error.message] if error else [])
-    if not found and (down := connection.down()):  # the run has named them
+    # The run has already printed the names of the hosts that are down.
+    if not found and (down := connection.down()):
         found = [f"{count(len(down), 'host')} did not answer"]
     return [f"Error: {text}" for text in found or ["a host was lost"]]
 

@@ -128,7 +128,8 @@ def _result(task: str, status: int, output: IO[bytes], errors: IO[bytes]) -> Doc
     errors.seek(0)
     # An inventory may print something, too.
     document = re.search(rb"^\{\n.*\n\}", output.read(), re.DOTALL | re.MULTILINE)
-    if document and not (task == "drift" and status == 1):  # that one has missed a host
+    # A drift check that exits with 1 has missed a host, so its result is incomplete.
+    if document and not (task == "drift" and status == 1):
         return dict(json.loads(document[0]))
     problems = re.findall(r"^Error: (.*)", errors.read().decode(errors="replace"), re.MULTILINE)
     late = [f"no result within {SECONDS[task]} s"] if status == -signal.SIGALRM else []

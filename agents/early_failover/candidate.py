@@ -34,7 +34,8 @@ def observe(settings: Settings, keys: Keys, is_thorough: bool = False) -> Candid
     with suppress(OSError):
         history = postgres.history(WALDUMP_SECONDS)
     received = postgres.query(f"SELECT {RECEIVED}") if is_thorough or not history else ""
-    if received and not history:  # after a crash, this grows while the member replays its WAL
+    # After a crash, the received position grows while the member replays its WAL.
+    if received and not history:
         history = postgres.with_forks(Position(postgres.timeline(), int(received)))
     with suppress(OSError):
         history = history or postgres.history()

@@ -171,7 +171,8 @@ def next_step(keys: Keys, member: Member) -> Step:
     if member.is_primary and is_overtaken(keys, member.name, member.timeline):
         return Step.STOP
     if not keys.leader_address:
-        return Step.WAIT  # a fence stays: its candidate may have been promoted
+        # Keep the fence: the candidate for which it was set may have been promoted.
+        return Step.WAIT
     if keys.leader == member.name:
         last = last_primary(keys)
         is_recorded = is_settled(keys) and last.is_current and last.is_promoted
@@ -179,7 +180,8 @@ def next_step(keys: Keys, member: Member) -> Step:
             return Step.RECORD
         return Step.LIFT if member.fence and is_recorded else Step.WAIT
     if member.is_primary and keys.is_synchronous and not keys.is_paused:
-        return Step.STOP  # Patroni does that, too, unless it is frozen
+        # Patroni also stops a replaced primary, unless Patroni is frozen.
+        return Step.STOP
     has_candidate = keys.is_synchronous and not is_settled(keys)
     if (has_candidate or member.fence) and member.fence != fence_of(keys, member):
         return Step.FENCE
@@ -283,7 +285,8 @@ def verdict(keys: Keys, candidate: Candidate) -> Verdict:
     if candidate.has_forgotten:
         del positions[name]
     if last.position and positions.get(last.name, last.position) < last.position:
-        del positions[last.name]  # its data was replaced by older data
+        # The last primary's data directory was replaced by an older one.
+        del positions[last.name]
     covered = sorted(each for each in positions if positions[each] <= position)
     if has_all_commits(keys, covered, position, candidate.members):
         return Verdict(True, f"{name} has all WAL of {', '.join(covered)}")

@@ -147,7 +147,8 @@ class Postgres:
     def hurry_promotion(self) -> None:
         """Wake the recovery. If a promotion interrupts its wait for WAL, it waits once more."""
         recovery = _children(self._postmaster()[0], b" startup ")
-        with suppress(OSError):  # it ends with the promotion
+        # The startup process ends with the promotion.
+        with suppress(OSError):
             for pid in recovery * 10:
                 time.sleep(0.06)
                 os.kill(pid, signal.SIGHUP)
@@ -271,7 +272,7 @@ def _children(parent: int, pattern: bytes) -> list[int]:
     """Return the processes of a postmaster that have a pattern in their title."""
     children = []
     for process in Path("/proc").glob("[0-9]*"):
-        with suppress(OSError):  # it has ended
+        with suppress(OSError):  # the process has ended
             is_named = re.search(pattern, (process / "cmdline").read_bytes())
             if is_named and f"\nPPid:\t{parent}\n".encode() in (process / "status").read_bytes():
                 children.append(int(process.name))

@@ -180,7 +180,8 @@ def shutdown_is_stuck(before: Shutdown | None, now: Shutdown | None, has_lock: b
     """Return whether a shutdown has made no progress between two looks at it."""
     if now is None or now.waits_for_disk:
         return False
-    if now.has_checkpoint:  # without the lock, it keeps no other member from taking over
+    # A member without the leader lock keeps no other member from taking over.
+    if now.has_checkpoint:
         return has_lock
     return before is None or before.written == now.written
 

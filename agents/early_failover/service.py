@@ -110,7 +110,8 @@ class Service:
             self.fence.set(self.fence.addresses)
 
     def step(self) -> None:
-        waiting = self.waiting[:1]  # its verdict needs a read that begins after its request
+        # A verdict for pre_promote needs keys that were read after its request.
+        waiting = self.waiting[:1]
         # etcd may be electing a leader now. A request would time out, and delay the vote.
         if self.voting.is_in_doubt and not (waiting or self.dcs.has_changed):
             return
@@ -156,7 +157,8 @@ class Service:
             # It may have passed the gate, and have been promoted, since these keys were read.
             is_due = gate.next_step(self.dcs.current(self.settings), member) is step
             if is_due and postgres.stop() and self.stopped_for != keys[LOCK]:
-                self.stopped_for = keys[LOCK]  # on a disk that hangs, it takes long to end
+                # Log this once: on a disk that hangs, PostgreSQL takes long to end.
+                self.stopped_for = keys[LOCK]
                 print("stopped PostgreSQL: another member has replaced it as the primary")
         elif step is gate.Step.RECORD:
             history = list[gate.Position]()
@@ -188,7 +190,7 @@ class Service:
 
     def answer(self, keys: Keys, client: socket.socket, waited: float) -> None:
         """Give pre_promote its verdict, as soon as there is one."""
-        if select([client], [], [], 0)[0]:  # it has ended
+        if select([client], [], [], 0)[0]:  # pre_promote has ended
             self.waiting.pop(0)[1].close()
             self.woken.set()
         elif answer := candidate.attempt(self.settings, self.dcs, keys, self.candidate, waited):

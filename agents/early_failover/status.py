@@ -49,7 +49,8 @@ class Status:
         problem = ""
         try:
             yield
-        except EtcdError:  # the gate connects again, and shows that
+        except EtcdError:
+            # The gate reconnects to etcd, and reports the error.
             pass
         except Exception as error:
             problem = f"{FAILING}{part}: {' '.join(str(error).split()) or type(error).__name__}"

@@ -88,7 +88,8 @@ class Voting:
             if voter.hang.cause is Cause.UNCHECKED:
                 print(f"{keys.leader} cannot work: {Cause.UNCHECKED.value}")
             print(f"released the leader lock of {keys.leader}: {reason}")
-            etcd.revoke(keys[LOCK].lease)  # or its Patroni would take the lease for the lock
+            # Otherwise, the old primary's Patroni would mistake its live lease for the lock.
+            etcd.revoke(keys[LOCK].lease)
         elif step is votes.Step.CANCEL_SWITCHOVER and etcd.commit(votes.cancellation(), keys):
             print("canceled the switchover: its candidate has not taken the leader lock")
         elif keys.primary == voter.name:

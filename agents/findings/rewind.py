@@ -15,7 +15,8 @@ def repair(settings: Settings) -> None:
     running = [each["name"] for each in leaders if each["state"] in ("running", "streaming")]
     if not running or member.status.get("pause"):  # keep the data while there may be no other
         return
-    if member.name not in running:  # otherwise, a restore has replaced that data
+    # If this member is the primary, a restore has replaced the half-rewound data.
+    if member.name not in running:
         print("re-creating this replica: its host has stopped during pg_rewind")
         config, scope = member.expected["patroni_config"], member.gate["patroni"]["scope"]
         command = ["patronictl", "-c", config, "reinit", "--force", scope, member.name]

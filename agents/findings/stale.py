@@ -21,7 +21,8 @@ SYMPTOMS = (
     'prepared statement ".*" already exists',
     "access to non-system .* is restricted",
     "query would be affected by row-level security",
-    'syntax error at or near ";"',  # PgBouncer cannot apply its empty search_path
+    # PgBouncer cannot apply a client's empty search_path.
+    'syntax error at or near ";"',
 )
 LINE = re.compile(
     rf"^[^[\n]*\[(\d+)[]-].{{0,300}}?:  (?:\w{{5}}: )?(?:{'|'.join(SYMPTOMS)})", re.MULTILINE

@@ -117,7 +117,8 @@ def next_change(own: Site, other: Site, name: str, now: float) -> Patch | None:
             return {STANDBY: source, KEY: grant}
     elif is_granted(own, other):
         return promotion(own.number("request"), now) if _has_all_wal(own, other) else None
-    elif other.number("term") > own.number("seen"):  # it may be lost when this site is promoted
+    elif other.number("term") > own.number("seen"):
+        # Record the other site's term now: that site may be lost when this one is promoted.
         return {KEY: {"seen": other.number("term")}}
     elif own.config[STANDBY] != source:  # the other site has another primary, or other hosts
         return {STANDBY: source}

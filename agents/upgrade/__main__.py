@@ -10,7 +10,8 @@ from .member import Failure, Member, Settings
 
 
 def main(work: Path, arguments: list[str]) -> int:
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # systemd stops the unit with it
+    # systemd stops the unit with SIGINT.
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
     member = Member(Settings(**json.loads((work / "settings").read_text())), work)
     member.create_sockets()
     if member.settings.name != member.settings.primary:

@@ -86,7 +86,8 @@ class Member:
         for endpoint in patroni["etcd3"]["hosts"] * ETCD_ROUNDS:
             try:
                 if not self._etcd.is_connected:
-                    os.seteuid(pwd.getpwnam("postgres").pw_uid)  # it controls the key's directory
+                    # Read the key as postgres, which owns the key's directory.
+                    os.seteuid(pwd.getpwnam("postgres").pw_uid)
                     self._etcd.connect(patroni, endpoint, context_of(patroni))
                 return request(self._etcd)
             except (EtcdError, OSError) as error:

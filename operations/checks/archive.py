@@ -221,7 +221,8 @@ def collect_timelines(node: Node, secrets: Secrets) -> object:
     known = {n: a.of_primary(*own.values()) for n, a in enumerate(archives, 1) if a and own}
     strays = {number: each for number, each in known.items() if each.strays}
     if strays and (other := claim.of_other(node.cluster)) and other.hosts:
-        return NOTHING  # a cluster that was restored on new hosts writes them, so they must stay
+        # These timelines belong to the cluster that was restored on new hosts, and must stay.
+        return NOTHING
     # The empty cluster on new hosts has timeline 1, and the archive of another database.
     backups = read(RestorableBackups, stanza=node.cluster.stanza) if strays else None
     return (strays,) if backups and backups["system"] in own else NOTHING

@@ -24,7 +24,8 @@ _differences: dict[str, list[str]] = {}
 def collect(node: Node) -> None:
     """Collect what differs on this host. The last host prints the result of all."""
     differences = preview.pending_operations()
-    host.op_hash_order.clear()  # so that nothing runs
+    # A drift check only compares, so no operation may run.
+    host.op_hash_order.clear()
     _differences[host.name] = differences + _altered_parameters(node)
     if _differences.keys() >= set(run.active_hosts()):
         _print(node.cluster)

@@ -134,7 +134,8 @@ def collect_company(node: Node, _: Secrets) -> object:
     identities = filter(node.cluster.company_port, node.cluster.identities(node.host))
     try:
         return [*filter(None, (company.presented(node, each) for each in identities))] or NOTHING
-    except ClusterError:  # the check of the hosts reports it
+    except ClusterError:
+        # The check "hosts" reports this error.
         return NOTHING
 
 

@@ -114,7 +114,8 @@ def join_or_restart(node: Node, peer_name: str = "") -> Commands:
     current = files.read(desired, [UNIT], also=paths.also)
     changed = files.differing(desired, current)
     if paths.is_member(current):
-        if paths.start_file in current["paths"]:  # the run that added it may have been interrupted
+        # The run that added this member may have been interrupted.
+        if paths.start_file in current["paths"]:
             yield from learners.promote(node)
         # etcd reads the CA file only when it starts, unlike its certificate. An interrupted run may
         # have left a file that etcd has not read yet.

@@ -17,7 +17,8 @@ UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 def load(node: Node, rules: Sequence[FirewallRule], closes: bool) -> Commands:
     """Write and restart the service, which replaces its rules in one transaction."""
     ports = {rule.port for rule in node.cluster.firewall_rules(node.host)}
-    if node.host.is_monitoring:  # until they are configured, they listen on all addresses
+    # Prometheus and Alertmanager listen on all addresses until they are configured.
+    if node.host.is_monitoring:
         ports |= {PROMETHEUS_PORT, ALERTMANAGER_PORT}
     script = files.render(
         "firewall/pgha-firewall.j2",

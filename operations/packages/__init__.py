@@ -211,7 +211,8 @@ def refuse_other_pgbackrest(node: Node) -> None:
     version = versions(node, node.name).get(package)
     try:
         other = versions(node, repository).get(package)
-    except ConnectError:  # the next deploy of that host compares them
+    except ConnectError:
+        # The next deploy of the unreachable host compares the versions.
         other = None
     if version and other and numbers(version) != numbers(other):
         raise ClusterError(

@@ -67,7 +67,8 @@ def download(node: Node, names: Sequence[str]) -> Commands:
         complete = '[ -z "$(dpkg --audit)" ] || exit 0;'
         yield StringCommand(f"{complete} {APT} apt {upgrade} --download-only", *quoted)
     else:
-        download = f"{upgrade} --downloadonly openssh-server"  # SCRIPT may need it
+        # The installation script may also have to upgrade sshd.
+        download = f"{upgrade} --downloadonly openssh-server"
         yield StringCommand(f"dnf -q clean packages && {download}", *quoted)
 
 

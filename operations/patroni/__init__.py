@@ -41,7 +41,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     failover_slots.configure(node=node)
     dynamic_config.wait_applied(node=node)
     early_failover.start(node=node, secrets=secrets)
-    site.start(node=node, secrets=secrets)  # or remove it, now that Patroni does not call it
+    # Without a second site, this removes the site guard, which Patroni no longer calls.
+    site.start(node=node, secrets=secrets)
     limits.exempt_roles(node=node)
     members.restore_access_rules(node=node)
     findings.install(node=node)  # a switchover runs its readiness test

@@ -19,7 +19,8 @@ LOOK_HINT = "Look at `journalctl -u patroni` there. Then run this again, or depl
 
 def check(node: Node, secrets: Secrets) -> None:
     """Check the logins of this host: for replication, and as the application."""
-    if node.is_postgres and not node.host.delay_seconds:  # that one does not stream
+    # A delayed replica does not stream, so it does not log in to the primary.
+    if node.is_postgres and not node.host.delay_seconds:
         check_replication(node=node)
     if node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)

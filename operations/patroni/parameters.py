@@ -93,7 +93,8 @@ def require_start(
     bin_dir, port = node.platform.postgresql_bin, node.cluster.postgresql.port
     if "ssl_ca_file" in parameters:  # a later phase writes the file with the CAs of two sites
         parameters = {**parameters, "ssl_ca_file": CA_FILE}
-    if "ssl_cert_file" in parameters:  # and the one with the company's certificate
+    # The file with the company's certificate may not exist yet either.
+    if "ssl_cert_file" in parameters:
         own = ServiceIdentity("postgres", name)
         parameters = {**parameters, "ssl_cert_file": own.certificate, "ssl_key_file": own.key}
     if name == node.name:

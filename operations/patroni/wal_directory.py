@@ -30,6 +30,6 @@ def desired_files(node: Node) -> list[File | Directory]:
 
 
 def and_remove(cluster: Cluster, data: str) -> list[str]:
-    """Return the words that continue a command, and delete the WAL of a data directory."""
+    """Return a suffix for a shell command that also deletes the separate WAL directory."""
     command = f"&& runuser -u postgres -- {WAL_DIRECTORY} remove {data}"
     return [command] if cluster.postgresql.wal_dir else []

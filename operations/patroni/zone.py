@@ -39,7 +39,8 @@ def move_primary(node: Node) -> Commands:
 
     def candidate() -> str | None:
         members = failover_slots.with_copies(node, read_members(cluster) or [])
-        needs_sync = cluster.has_gate and not cluster.other  # a site that follows has none
+        # A standby site has no synchronous standby.
+        needs_sync = cluster.has_gate and not cluster.other
         ready = (m for m in members if m.is_healthy and (m.is_synchronous or not needs_sync))
         return next((member.name for member in ready if member.is_preferred), None)
 

@@ -69,7 +69,8 @@ def check() -> tuple[Node, list[Secrets]]:
     node, applied = _compare_record(node, load_secrets())
     record.remember(node.name, applied)
     _refuse_old_system(node, applied)
-    if run.task() is not RENEWAL:  # nothing on a host may prevent that
+    # No problem of a host may prevent the renewal of certificates.
+    if run.task() is not RENEWAL:
         _refuse_unsafe(node, applied, steps[0])
     files.remember(applied.read_names, _read(reads.known_files()), began)
     # This host would reject certificates of an expired CA, or from the future.

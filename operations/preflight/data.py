@@ -109,7 +109,8 @@ def _refuse_empty_cluster(node: Node) -> None:
         _refuse_former_state(cluster)
     except ConnectError:
         return  # an unreachable member may have data; Patroni then waits for it
-    if run.options().bootstrap or cluster.general.standby_of:  # that copies the other site
+    # A standby site starts without data, and copies the other site.
+    if run.options().bootstrap or cluster.general.standby_of:
         return
     try:
         backups = read(PgbackrestInfo, on=repository, stanza=cluster.stanza)

@@ -36,7 +36,8 @@ def in_subdirectory(node: Node) -> Node:
     """Return a host as if the settings named the subdirectory (ClusterError)."""
     cluster = node.cluster
     path = f"{cluster.postgresql.data_dir}/{SUBDIRECTORY}"
-    if cluster.other:  # its runs read these settings, but not these hosts
+    # The other site's runs read this site's settings, but cannot see its mount points.
+    if cluster.other:
         raise ClusterError(
             "postgresql_data_dir is a mount point, and the other site needs the data's own path",
             f'Set postgresql_data_dir = "{path}", and deploy both sites. No data moves.',

@@ -179,7 +179,8 @@ def _add_outages(found: Survey) -> None:
         members, imports = (read(f, source, **given) for f, given in _member_requests())
         found.members = members or []
         primary = leader(found.members)
-        if imports and primary and primary.name in nodes:  # only it can tell whether they are stuck
+        # Only the primary reports whether an import is stuck.
+        if imports and primary and primary.name in nodes:
             imports = read(OpenImports, primary.name, **_member_requests()[1][1]) or imports
     # These procedures pause Patroni themselves, and resume it.
     own = State.PAUSED if found.present & (State.UPGRADE | State.ADOPTION) else None

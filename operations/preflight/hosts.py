@@ -56,7 +56,8 @@ def choose() -> None:
             raise _missing(each.name, connection.hanging().get(each.name, problem))
     for name, cause in connection.hanging().items():
         run.unfit_hosts[name] = f"{name} cannot work: {cause}", connection.HANGING_HINT
-    if not task.is_partial:  # otherwise, pyinfra lets them fail
+    # In a partial task, hosts that are down stay in the run, and pyinfra marks them as failed.
+    if not task.is_partial:
         state.limit_hosts = [each for each in used if each.connected]
     for name, reason in down.items() if task.name not in ("status", "check") else ():
         tell(f"{name} is down, so this continues without it: {reason}")

@@ -22,7 +22,8 @@ def refuse_mixed(node: Node) -> None:
     for other in sorted(others, key=lambda other: not other.is_postgres):
         platform = platform_of(node, other.name)
         if platform is None:
-            continue  # its own preflight reports why, if it takes part in the run
+            # If that host is part of the run, its own preflight reports the cause.
+            continue
         own = node.platform
         mixed = f"{node.name} runs {own.system.name}, but {other.name} runs {platform.system.name}"
         if platform.family != own.family:

@@ -50,7 +50,8 @@ folder=$(mktemp -d "$PWD/accidents.XXXXXX") && trap 'rm -rf "$folder"' EXIT && c
 read -r code && printf %s "$code" | base64 -d >agent.zip &&
 PYTHONPATH=agent.zip $python -m agents.accidents
 """
-OTHER_LINES = 17  # on a screen, beside those of the accidents
+# The lines of the output that are not accidents. All lines together fit on one screen.
+OTHER_LINES = 17
 
 
 @dataclass(frozen=True)

@@ -211,7 +211,8 @@ def _wait_for_outcome(cluster: Cluster, request: Request) -> str:
     def has_ended() -> bool:
         nonlocal outcome
         outcome = _primary(cluster)
-        if outcome == request.old:  # it stays, unless it has stopped just before the request ended
+        # The old primary stays, unless it has stopped just before the request ended.
+        if outcome == request.old:
             outcome = "" if _is_pending(cluster) else _primary(cluster)
         return bool(outcome)
 

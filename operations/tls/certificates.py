@@ -163,7 +163,8 @@ def _wait_until_presented(node: Node, identity: ServiceIdentity, seconds: float)
 
 def reload_command(cluster: Cluster, identity: ServiceIdentity) -> StringCommand:
     reload = f"systemctl reload {UNITS[identity.service]}"
-    if identity.service == "pgbackrest" and cluster.other:  # it may have two servers
+    # With two sites, a host may run two pgBackRest servers.
+    if identity.service == "pgbackrest" and cluster.other:
         reload = f"systemctl try-reload-or-restart '{SERVER}*' {site.UNIT}"
     if identity.service != "postgres":
         return StringCommand(reload)
@@ -253,5 +254,6 @@ def _issue(cluster: Cluster, identity: ServiceIdentity, secrets: Secrets) -> Com
     certificate = sign(secrets.ca, request, identity, days, utc_now())
     then = StringCommand("mv -f", key, QuoteString(identity.key), "&& rm -rf", directory)
     if identity.service == "pgbouncer" and cluster.company_port(identity):
-        then = StringCommand(then, "&&", RELOAD_PGBOUNCER)  # no port shows whether it is due
+        # No port presents this certificate, so a later step could not detect a missing reload.
+        then = StringCommand(then, "&&", RELOAD_PGBOUNCER)
     yield from files.write([File(identity.certificate, certificate)], then)

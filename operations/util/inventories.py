@@ -31,7 +31,8 @@ def _settings(data: dict[str, Any]) -> dict[str, Any]:
     them by key lets that file name only what differs; None removes a parameter.
     """
     name = "postgresql_parameters"
-    data = {**_default_settings(), **data}  # pyinfra reads them only in this project's folder
+    # pyinfra reads the default settings only when it runs in this project's folder.
+    data = {**_default_settings(), **data}
     own = data[name]
     if isinstance(own, dict):
         merged = normalized({**_default_settings()[name], **own})

@@ -89,7 +89,8 @@ class Screen(BaseStateCallback):
             self._has_phases = True
         elif self._has_phases:
             self._line.detail = name
-        if not self._line.detail:  # without phases, each operation is one
+        # In a script without phases, each operation is shown as a phase.
+        if not self._line.detail:
             self._end_phase()
             self._line.title = name.strip("= ")
         self._operations.append(op_hash)

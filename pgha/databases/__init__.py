@@ -288,7 +288,8 @@ def owned_objects(wanted: Objects, state: ServerState) -> dict[str, list[str]]:
     for name in absent(wanted.roles):
         if role := state["roles"].get(name):
             databases = {n for n, d in state["databases"].items() if d["owner"] == name}
-            databases -= wanted.databases.keys()  # these are dropped, or get another owner
+            # Databases in the settings are dropped, or get another owner.
+            databases -= wanted.databases.keys()
             databases |= {*role["owner_in"]} - {*dropped_databases(wanted, state)}
             if databases:
                 owners[name] = sorted(databases)

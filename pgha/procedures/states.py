@@ -16,7 +16,8 @@ class Condition(NamedTuple):
     state: State
     problem: str
     hint: str
-    host: str = ""  # that is stopped on purpose
+    # The member that this procedure has stopped on purpose.
+    host: str = ""
 
 
 @dataclass(frozen=True)
@@ -65,7 +66,8 @@ def _of_host(name: str, work: Work) -> Iterator[Condition]:
             State.REMOVAL, f"the removal of {listed(work.leaving)} is unfinished",
             f"Run `{command('remove', leaving=','.join(work.leaving))}` again, with its options.",
         )  # fmt: skip
-    if work.cas > 1:  # this prevents nothing
+    # An unfinished CA rotation is reported, but blocks no task.
+    if work.cas > 1:
         yield Condition(
             State(0), "the rotation of the CA is unfinished",
             f"When all clients trust the new CA, run `{command('rotate ca', ca='replace')}`.",

@@ -59,7 +59,8 @@ def psql(replica: bool, database: str, arguments: Sequence[str], **given: str | 
     if database.startswith("-"):  # an option of psql, without a database
         database, arguments = "postgres", (database, *arguments)
     parser = ArgumentParser("pgha psql", add_help=False, allow_abbrev=False)
-    for name, value in given.items():  # click has left those that follow the database
+    # click does not parse the options that follow the database name.
+    for name, value in given.items():
         parser.add_argument(f"--{name.replace('_', '-')}", default=value)
     past, others = parser.parse_known_args(arguments)
     if any(value is not None for value in vars(past).values()):

@@ -151,7 +151,8 @@ def require_packaged_patroni(node: Node) -> None:
 @operation("Restart PostgreSQL under Patroni")
 def restart(node: Node, secrets: Secrets) -> Commands:
     """Stop the old service and start Patroni, in one command. Its files are ready before."""
-    desired = members.desired_files(node, secrets, has_service=False)  # the next deploy adds it
+    # The next deploy adds the gate's service.
+    desired = members.desired_files(node, secrets, has_service=False)
     yield from files.write(files.differing(desired, files.read(desired)))
     yield StringCommand(SCRIPT, "take-over")
 

@@ -48,7 +48,8 @@ def download(node: Node, missing: list[str]) -> Commands:
         host.noop("nothing to download")
         return
     tool = apt if node.platform.is_debian else dnf
-    if names == missing:  # otherwise, the installation of the others has done it
+    # If other packages were missing, their installation has added the repositories.
+    if names == missing:
         yield from tool.add_repositories(node)
     packages.refuse_unavailable(node, names)
     side_effects.check(node, names)

@@ -62,7 +62,8 @@ def of_objects(
             return
         elif not owner:  # postgres owns all extensions in the cluster
             exempt = {"postgres"}
-        else:  # the privileges of an owner go to the next one
+        else:
+            # The old owner's privileges pass to the new owner.
             exempt = owners[name] if len(owners[name]) > 1 else set()
         for role, privilege in item["privileges"]:
             is_unknown = server["version"] < 17 and "MAINTAIN" in privilege

@@ -126,7 +126,8 @@ def _take(primary: Primary, database: str | None) -> Move:
     """Return an import that no other run is changing."""
     name = _find(primary, database).database
     primary.lock(name)
-    move = Move(primary, _find(primary, name))  # the run that had the lock may have changed it
+    # Read the import again: the run that held the lock may have changed its state.
+    move = Move(primary, _find(primary, name))
     if move.state.is_canceled:
         raise ClusterError(f"the import of {name} is being canceled", "Run `pgha import --cancel`.")
     primary.session.run(END_FORMER.format(move.state.name))

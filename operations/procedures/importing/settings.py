@@ -59,7 +59,8 @@ def statements(entries: dict[str, dict[str, object]], own: Collection[str]) -> s
     defaults = runpy.run_path(str(PROJECT / "group_data" / "all.py"))
     lines = []
     for setting, values in entries.items():
-        if setting not in own and setting != "postgresql_parameters":  # those are merged
+        # The parameters are merged with their defaults, so they need no copy of them.
+        if setting not in own and setting != "postgresql_parameters":
             values = {**defaults[setting], **values}
         lines.append(f"{setting} {'|=' if setting in own else '='} {{")
         lines += [f"    {literal(name)}: {literal(value)}," for name, value in values.items()]

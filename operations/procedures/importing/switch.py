@@ -301,7 +301,8 @@ def _refresh(side: Side, view: str) -> None:
 
 def _undo(move: Move) -> None:
     """Open the old side again, and remove what a switch has prepared."""
-    for side in (move.source, move.copy):  # they may be in a transaction
+    # Both sessions may still be in a transaction.
+    for side in (move.source, move.copy):
         side.session.close()
         side.second_session.close()
     try:

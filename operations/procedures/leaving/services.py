@@ -80,7 +80,8 @@ def data_directories(node: Node, parts: Collection[str]) -> list[str]:
             patterns += [path, *(f"{path}{suffix}" for suffix in BESIDE_DATA)]
             if wal_dir := cluster.postgresql.wal_dir:
                 patterns.append(f"{wal_dir}/{wal_directory.PREFIX}*")
-    if platform.etcd_environment in present:  # preflight has compared its directory
+    # Preflight has checked that this file names the cluster's own etcd directory.
+    if platform.etcd_environment in present:
         patterns.append(f"{cluster.etcd.data_dir}/member")
     if any("/pgha-check@" in path for path in present):
         copies = ("data", "data.new", "tablespaces", "dumps")

@@ -67,7 +67,8 @@ def deploy(node: Node, parts: Sequence[str] = PARTS) -> None:
     if "postgres" in parts or "pgbackrest" in parts:
         ssh_trust.revoke(node)
     if HOST in parts:
-        software.remove_firewall()  # while its script is there
+        # This needs the firewall's script, which the next step removes.
+        software.remove_firewall()
     services.remove_files(node, parts)
     if HOST in parts:
         software.remove_packages(node)

@@ -52,7 +52,8 @@ def restore(source: BackupSource, request: Request) -> None:
             f"there is no database {live.name}; the cluster has {some(databases, 20)}",
             "Name another one with --database. To put back a dropped database, name no table.",
         )
-    if request.target.kind != "before":  # the search has found that one in the archive
+    # A target from `pgha accidents` is already archived, so no WAL switch is needed.
+    if request.target.kind != "before":
         for note in archive_now(node, source):
             tell(f"Warning: {note}.")
     try:

@@ -240,7 +240,7 @@ def _require_space(cluster: Cluster, path: RecoveryPath, hosts: Mapping[str, Res
 
 
 def _choose_host(cluster: Cluster) -> str:
-    """Return a streaming replica, which clients need less than the primary, or any member.
+    """Choose the host for the restore. Prefer a streaming replica, to keep load off the primary.
 
     It becomes the primary, so it is in the preferred zone if there is one.
     """

@@ -44,7 +44,8 @@ def measure(source: BackupSource, name: str, migration: Migration) -> Report:
         observer.send("CALL pgha_observe()")
         status = migration(copy, owner)
         copy.tools.run(copy.where, f"touch {copy.folder}/data/pgha-end")
-        observer.receive()  # fails if it has missed a part
+        # This fails if the observer has missed a part of the migration.
+        observer.receive()
         changed = {row["oid"]: row["changed_rows"] for row in session.rows(RELATIONS)}
         known = {
             row["oid"]: log.Relation(row["name"], row["is_index"], changed.get(row["oid"], 0))

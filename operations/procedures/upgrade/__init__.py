@@ -25,7 +25,8 @@ def deploy(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:
         run.barrier("download")
         updates.download(node=node, names=[name for step in own for name in step.packages])
     if any(step.part is Part.PGBACKREST for step in steps):
-        run.barrier(Part.PGBACKREST)  # on all hosts at once: it only works with its own version
+        # Upgrade pgBackRest on all hosts at once: it only works with its own version.
+        run.barrier(Part.PGBACKREST)
         if own and own[0].part is Part.PGBACKREST:
             updates.install(node=node, names=own[0].packages)
             restarts.restart(node=node, step=own[0])

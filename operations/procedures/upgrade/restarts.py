@@ -37,7 +37,8 @@ def restart(node: Node, step: HostStep) -> Commands:
 
 
 def _command(node: Node, service: str) -> str:
-    if service == "haproxy":  # it starts the new program, and the old one finishes its sessions
+    # A reload starts the new HAProxy, while the old process finishes its sessions.
+    if service == "haproxy":
         return f"systemctl reload haproxy && cd / && {pgbouncer.console(node)} -c RECONNECT"
     if service == "etcd":  # `systemctl restart` would wait forever if it does not come back
         return "systemctl stop etcd && systemctl start --no-block etcd"

@@ -40,7 +40,8 @@ def settings(old: OldHost, server: OldServer) -> dict[str, Any]:
         "postgresql_access_rules": [
             {"role": "all", "database": "all"}, *(direct if direct[0]["networks"] else ())
         ],
-        "postgresql_roles": {HEALTH: {"login": True}},  # an undo has disabled it
+        # The undo of an earlier adoption disables this role's login.
+        "postgresql_roles": {HEALTH: {"login": True}},
         "postgresql_databases": {HEALTH: {}},
     }  # fmt: skip
 

@@ -216,7 +216,7 @@ def _of_expiry(
     fenced = incident.find(Kind.FENCED, on=old, since=heartbeat, until=lost + 2)
     if fenced or max(gap[0], commit if commit < lost else 0) > heartbeat + NOTICE_SECONDS:
         return Cause.PATRONI_HUNG
-    # On a host that runs, the service of the gate would have logged the election.
+    # If the old primary logged nothing during the election, its whole host was frozen.
     has_missed_it = incident.find(Kind.PASSED) and gap[1] > incident.at + 1
     return Cause.FROZEN if has_missed_it else Cause.STALLED
 

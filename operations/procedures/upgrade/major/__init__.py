@@ -140,7 +140,8 @@ def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     wait_for_all()
     if node.name == first and way_back.absent(node):
         way_back.keep_plan()
-    elif node.name == first:  # its plan lets the next run continue
+    elif node.name == first:
+        # This member's plan is removed last, since an interrupted run continues from it.
         members.remove_files(node=old)
     _finish(old, secrets)
 

@@ -54,7 +54,8 @@ def start(node: Node, secrets: Secrets, plan: MajorPlan, role: str) -> Commands:
     if progress.version == plan.new and progress.plan is None:
         host.noop("this member is upgraded")
         return
-    if progress.plan and progress.plan != plan:  # of an attempt that was taken back
+    # This plan is left over from an upgrade that was undone.
+    if progress.plan and progress.plan != plan:
         yield _remove_command(node)
     desired = scripts.of_member(node, secrets, plan)
     yield from files.write_and_run(files.differing(desired, files.read(desired)), START)

@@ -53,7 +53,8 @@ def discard(node: Node, plan: MajorPlan) -> Commands:
     progress = progress_of(node.name, node)
     # After the commit, the new server may have changed the files that the old data links to.
     is_used = node.name == plan.primary and progress.state == "committed"
-    is_used = is_used and not progress.has_patroni  # otherwise, it was re-created already
+    # A member whose Patroni runs has already been re-created.
+    is_used = is_used and not progress.has_patroni
     if progress.version != plan.new and not (is_used and progress.version):
         host.noop(f"this member has no data of PostgreSQL {plan.new}")
         return
