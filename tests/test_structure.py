@@ -88,6 +88,7 @@ def test_the_wheel_has_every_folder_and_script() -> None:
     build = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["hatch"]["build"]
     included = build["targets"]["wheel"]["force-include"].keys()
     needed = {path.parts[0] for path in FILES} | {
+        "CHANGELOG.md",
         "docs",
         "group_data",
         "templates",

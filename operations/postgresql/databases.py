@@ -97,7 +97,7 @@ def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
         yield f"not created again: the replication slot {slot} was lost. {slots.LOST_HINT}"
     for access in existing_objects.locked_out_owners(wanted, state):
         yield f'the new owner ends the access of {access} (to keep it, add the role to "connect")'
-    # pgha leaves an undeclared database and its slots alone, also in a restore.
+    # Compare with all declared objects: in a restore, `wanted` lacks the slots.
     if others := databases.undeclared(_wanted(node), state):
         advice = '(add one to manage it, or set it to {"state": "absent"} to drop it)'
         yield f"not in the settings, and kept: {', '.join(others)} {advice}"

@@ -2,6 +2,7 @@
 
 import re
 from difflib import get_close_matches
+from functools import cache
 from pathlib import Path
 
 from pgha import PROJECT
@@ -14,10 +15,12 @@ FRONT_MATTER = re.compile(r"\A---\n.*?\n---\n+", re.DOTALL)
 MOVED = {"databases": "cdc", "growing": "hosts", "leaving": "hosts", "maintenance": "hosts"}
 
 
+@cache
 def pages() -> dict[str, Path]:
     """Return the files by name, such as "restore" or "figures/backups"."""
     paths = sorted(FOLDER.rglob("*.md"))
-    return {path.relative_to(FOLDER).with_suffix("").as_posix(): path for path in paths}
+    named = {path.relative_to(FOLDER).with_suffix("").as_posix(): path for path in paths}
+    return named | {"changelog": PROJECT / "CHANGELOG.md"}
 
 
 def with_commands(message: str) -> str:

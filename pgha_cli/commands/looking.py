@@ -10,7 +10,7 @@ import click
 from operations import sessions
 from operations.procedures import activity
 from operations.procedures.why import explain
-from operations.util import manual
+from operations.util import manual, manual_search
 from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
 from pgha.procedures.why.promotions import parse_time
@@ -163,13 +163,15 @@ def live() -> None:
 @click.argument("page", required=False)
 @click.argument("heading", nargs=-1)
 def docs(page: str | None, heading: Sequence[str]) -> None:
-    """Show a page of the manual, or one of its sections.
+    """Show a page of the manual, or search it for words or a message.
 
     \b
         pgha docs
         pgha docs etcd lost its quorum
+        pgha docs "no member is promoted"
+        pgha docs changelog
     """
     if page:
-        click.echo_via_pager(manual.text(page, " ".join(heading)))
+        click.echo_via_pager(manual_search.lookup(page, " ".join(heading)))
         return
     click.echo("\n".join(table([(name, manual.title(name)) for name in manual.pages()])))

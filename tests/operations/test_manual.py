@@ -1,8 +1,10 @@
 """The manual without a checkout."""
 
+import re
+
 import pytest
 
-from operations.util import manual
+from operations.util import manual, manual_search
 from pgha.errors import ClusterError
 
 
@@ -46,3 +48,46 @@ def test_a_similar_page_is_suggested(page: str, hint: str) -> None:
 )
 def test_a_moved_section_is_found_on_its_old_page(old: str, new: str, heading: str) -> None:
     assert manual.text(old, heading) == manual.text(new, heading)
+
+
+def test_the_changelog_is_a_page():
+    assert manual_search.lookup("changelog", "0.3.0").startswith("## 0.3.0")
+
+
+@pytest.mark.parametrize(
+    ("message", "link"),
+    [
+        (
+            "Warning: no member is promoted: the last commit may be only on shop-node1",
+            "failover#no-member-is-promoted",
+        ),
+        ("NO  MEMBER IS PROMOTED", "failover#no-member-is-promoted"),
+        ("Warning: node1 is down: its disk hangs", "failover#a-member-hangs"),
+        ("etcd has no quorum", "etcd#etcd-has-lost-its-quorum"),
+        ("BackupTooOld", "alerts#backuptooold"),
+        (
+            'HINT: See "A disk\n  fills up" in `pgha docs troubleshooting`.',
+            "troubleshooting#a-disk",
+        ),
+    ],
+)
+def test_a_message_leads_to_its_section(message, link):
+    for first, rest in ((message, ""), message.partition(" ")[::2]):
+        assert manual_search.lookup(first, rest).startswith(f"From `pgha docs {link}")
+
+
+def test_each_message_of_the_index_finds_the_entry_of_its_row():
+    rows = re.findall(r"(?m)^\|(.+?)\|.*?]\((.+?)\)", manual.text(manual_search.INDEX))
+    pairs = [
+        (text, link) for cell, link in rows for text in re.findall("`(.+? .+?)`(?:[,; ])", cell)
+    ]
+    assert len(pairs) > 30
+    for text, link in pairs:
+        found = manual_search.search(text.replace("…", "shop-node2"))
+        assert any(each.endswith(link.replace(".md", "")) for each in found[:2]), (text, found)
+
+
+@pytest.mark.parametrize("text", ['"', "*", "", "zzzz:(", "restoer.md", "\udcff"])
+def test_a_search_without_a_result_is_refused(text):
+    with pytest.raises(ClusterError, match="the manual has no page"):
+        manual_search.lookup(text, "")
