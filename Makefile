@@ -231,11 +231,11 @@ bench-bucket: .venv/ready  ## measure backups, restores and archiving with a buc
 	$(BIN)/python -m tests.bench.bucket
 
 bench-accidents: export PGHA_TESTBED = pgha-bench
-bench-accidents: .venv/ready  ## measure the search in 1 and 10 GB of WAL, for docs/restore.md
+bench-accidents: .venv/ready  ## measure the search in 1 and 10 GB of WAL, for docs/figures/others.md
 	$(BIN)/python -m tests.bench.accidents
 
 bench-upgrade: export PGHA_TESTBED = pgha-bench
-bench-upgrade: .venv/ready  ## measure upgrades with 1 and 10 GB of data, for docs/upgrades.md
+bench-upgrade: .venv/ready  ## measure upgrades with 1 and 10 GB of data, for docs/figures/others.md
 	$(BIN)/python -m tests.bench.upgrade
 
 reference: .venv/ready  ## write the pages of commands, settings, checks, alerts and systems from the code

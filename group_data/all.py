@@ -9,9 +9,9 @@ cluster_name = "pgha"                       # This is also Patroni's scope and p
 cluster_client_networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]
 
 # A commit waits for:
-#   quorum   One replica, so a failover loses no commits. If no replica is available, the primary
-#            continues alone, and its host has the only copy of new commits.
-#   strict   One replica or other WAL receiver. If none is available, writes stop.
+#   quorum   One replica, or two with five members, so a failover loses no commits. If no replica is
+#            available, the primary continues alone, and its host has the only copy of new commits.
+#   strict   The same, or another WAL receiver. If none is available, writes stop.
 #   async    Nothing. A failover can lose the latest commits.
 cluster_durability = "quorum"
 # Replicas replace a primary that none of them has reached for 15 % of patroni_ttl (3 s). With False

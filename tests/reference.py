@@ -26,14 +26,15 @@ CHECKS_INTRODUCTION = """# Health checks
 """
 TASKS_PAGE = """# What can run when
 
-`pgha status` names what is unusual about a cluster, with the command that ends it. *No* means that a command is refused
-before it changes anything. A command can have further conditions, such as a healthy candidate.
+`pgha status` names what is unusual about a cluster, with the command that ends it. In such a state, some commands are refused
+before they change anything. A command can have further conditions, such as a healthy candidate.
 
-| Command | Needs these hosts | Restore | Major upgrade | Old replica | Adoption | Removal | Import | Paused | No quorum | No primary |
-|---|---|---|---|---|---|---|---|---|---|---|
+| Command | Needs these hosts | Is refused in these states |
+|---|---|---|
 {rows}
-*Restore* to *Import* are procedures that have begun and are not finished. *Old replica* is the member that keeps the old version
-after a [major upgrade](upgrades.md#3-keep-it-or-undo-it). `plan` has the rules of `deploy`.
+*Restore*, *major upgrade*, *adoption* and *removal* are procedures that have begun and are not finished. *Paused* refers to Patroni, and
+*no quorum* to etcd. *Old replica* is the member that keeps the old version after a [major upgrade](upgrades.md#3-keep-it-or-undo-it). `plan` has the rules of `deploy`.
+`remove` needs only the hosts that stay, so it can [remove a lost one](hosts.md#remove-a-lost-host).
 
 A command that continues an unfinished procedure needs no primary. One that undoes it also
 runs beside other unfinished ones.
@@ -44,6 +45,17 @@ and `destroy` then end with an exit status other than 0. `deploy` and `rotate pa
 **`restart`, `reinit` and `switchover` warn** before they leave a single copy of the data, and ask at a terminal. Scripts get
 the warning, and continue. `reboot` refuses without a terminal if another member is down and the cluster needs this one.
 """
+STATES = (
+    "restore",
+    "major upgrade",
+    "old replica",
+    "adoption",
+    "removal",
+    "import",
+    "paused",
+    "no quorum",
+    "no primary",
+)
 COMMANDS_PAGE = ROOT / "docs" / "commands.md"
 COMMANDS_START, COMMANDS_END = "<!-- commands: written by `make reference` -->\n", "<!-- end -->"
 GROUPS = {"postgresql": "PostgreSQL", "etcd": "etcd"}
@@ -90,8 +102,9 @@ def tasks_page() -> str:
     rows: dict[str, list[str]] = {}
     for task in TASKS.values():
         needs = "all" if {*task.needs} == {*HOST_GROUPS} else ", ".join(task.needs)
-        marks = ["no" if task.obstacles(state) else "" for state in State]
-        rows.setdefault(" | ".join([needs, *marks]), []).append(f"`{task.name}`")
+        refused = [name for state, name in zip(State, STATES, strict=True) if task.obstacles(state)]
+        cells = f"{needs or 'any'} | {', '.join(refused) or 'none'}"
+        rows.setdefault(cells, []).append(f"`{task.name}`")
     lines = [f"| {', '.join(names)} | {cells} |\n" for cells, names in rows.items()]
     return TASKS_PAGE.format(rows="".join(lines))
 

@@ -47,7 +47,8 @@ def transactions(_: Cluster, reports: Reports) -> CheckResult | None:
     It names a transaction that is idle for a minute, open for an hour, or prepared or holding an
     exclusive lock for 10 seconds. It also covers multixacts, slots that hold VACUUM back, and the
     queue of `NOTIFY`.
-    Do: Run the statement in the hint, or see "Transaction IDs run out" in docs/troubleshooting.md.
+    Do: End the session or the prepared transaction with the statement in the hint. See also
+    "Transaction IDs run out" in docs/troubleshooting.md.
     """
     return _result("transactions", reports, "none is forgotten, and wraparound is far away")
 
@@ -56,7 +57,8 @@ def logins(_: Cluster, reports: Reports) -> CheckResult | None:
     """No role or database is locked, and no password expires within 14 days.
 
     For roles and databases outside the settings, it only warns.
-    Do: Run the statement in the hint. To lock a role permanently, give it `NOLOGIN`.
+    Do: Allow the login again with the statement in the hint. To lock a role permanently, give it
+    `NOLOGIN`.
     """
     primary = {name: report for name, report in reports.items() if report and report.is_primary}
     return _result("logins", primary, "no role or database is locked, no password expires soon")
@@ -67,7 +69,8 @@ def configuration(_: Cluster, reports: Reports) -> CheckResult | None:
 
     It also finds timeouts of at most 100 ms, and databases whose collation has changed. It appears
     only with a finding.
-    Do: Run the statement in the hint. If a value is intended, add it to the settings.
+    Do: Reset the parameter with the statement in the hint. If a value is intended, add it to the
+    settings.
     """
     return _result("configuration", reports)
 
@@ -76,7 +79,7 @@ def replication(_: Cluster, reports: Reports) -> CheckResult | None:
     """Replicas replay WAL, subscriptions apply changes, and WAL senders and slots are free.
 
     It appears only with a finding.
-    Do: Run the statement in the hint.
+    Do: Resume the replay, repair the subscription, or free a slot. The hint says how.
     """
     return _result("replication", reports)
 
@@ -97,7 +100,7 @@ def tables(_: Cluster, reports: Reports) -> CheckResult | None:
     It finds missing partitions, invalid indexes, disabled triggers and row security, published
     tables without a key, empty materialized views, changed collations, tables near a hard limit,
     and failed jobs of `pg_cron`. Unlogged tables and `NOT VALID` constraints are only listed.
-    Do: Run the statement in the hint.
+    Do: Add the partition, rebuild the index, or enable the trigger. The hint says how for each.
     """
     return _result("tables", reports, "no invalid index, disabled trigger or missing partition")
 

@@ -10,7 +10,8 @@ from pgha.errors import ClusterError
 
 FOLDER = PROJECT / "docs"
 IS_INSTALLED = PROJECT.parent.name == "pgha_cli"
-FRONT_MATTER = re.compile(r"\A---\n.*?\n---\n+", re.DOTALL)
+# Front matter, and comments for the programs that write parts of a page.
+HIDDEN = re.compile(r"\A---\n.*?\n---\n+| *<!--.*?-->\n*", re.DOTALL)
 # Where sections of a page are now. Deployed alerts and users' runbooks still name the old page.
 MOVED = {"databases": "cdc", "growing": "hosts", "leaving": "hosts", "maintenance": "hosts"}
 
@@ -42,7 +43,7 @@ def text(page: str, heading: str = "") -> str:
         similar = get_close_matches(link.stem, pages(), n=1)
         hint = f"Did you mean {similar[0]}?" if similar else "`pgha docs` lists the pages."
         raise ClusterError(f"the manual has no page {name!r}", hint)
-    content = FRONT_MATTER.sub("", path.read_text(encoding="utf-8"))
+    content = HIDDEN.sub("", path.read_text(encoding="utf-8"))
     if not wanted:
         return content
     if path.stem in MOVED:

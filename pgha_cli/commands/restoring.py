@@ -100,7 +100,7 @@ def list_accidents(
     is_flag=True,
     help="Put back the data from before a restore, or cancel an unfinished one.",
 )
-@click.option("--new-hosts", is_flag=True, help="All hosts were lost: deploy the new ones first.")
+@click.option("--new-hosts", is_flag=True, help="All hosts were lost: also deploy to the new ones.")
 @options("repository", "as_of", "confirm")
 def restore(
     target: str | None, before: str | None, preview: bool, undo: bool, repository: str | None,

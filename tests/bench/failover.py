@@ -38,7 +38,7 @@ from tests.testbed.control import ROOT
 from tests.testbed.hosts import STATE
 
 CHART = ROOT / "docs" / "images" / "failover.svg"
-FAILURE_MODES = ROOT / "docs" / "failure-modes.md"
+PAGES = (ROOT / "docs" / "failure-modes.md", ROOT / "docs" / "figures" / "failovers.md")
 RESULTS = STATE / "failover"
 # The goal is about five minutes without etcd. In tests the same fault lasts a minute.
 ETCD_LOST_SECONDS = 300.0
@@ -51,8 +51,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     records = failover_page.read()
     print(failover_page.page(records))
     CHART.write_text(failover_page.plot(records))
-    FAILURE_MODES.write_text(failover_page.with_figures(FAILURE_MODES.read_text(), records))
-    say(f"updated {CHART.name} and {FAILURE_MODES.name}")
+    for page in PAGES:
+        page.write_text(failover_page.with_figures(page.read_text(), records))
+    say(f"updated {', '.join(path.name for path in (CHART, *PAGES))}")
     if not options.keep:
         attempt(lambda: run_testbed("down"))
     return 0 if measured else 1

@@ -147,7 +147,7 @@ def plot(records: Sequence[Record]) -> str:
     """Return a chart of the faults that stop writes: median, and maximum in brackets."""
     bars = [
         Bar(kind, median(values), max(values))
-        for kind in FAULTS
+        for kind in ROWS
         if kind not in LASTING and (values := _values(shown(records, kind))) and max(values) >= 1
     ]
     bars.sort(key=lambda bar: bar.value)
@@ -188,13 +188,18 @@ def all_faults(by_kind: Mapping[str, Trials]) -> str:
 
 
 def with_figures(text: str, records: Sequence[Record]) -> str:
-    """Return docs/failure-modes.md with its summary, and the figures in the row of each fault."""
+    """Return a page with its summary, and the figures in the row of each fault."""
+
+    def rounded(marked: re.Match[str]) -> str:
+        return f"{median(_values(shown(records, marked[1]))):.0f} s <!-- {marked[1]} -->"
+
+    text = re.sub(r"\d+ s <!-- (\S+) -->", rounded, text)
     lines = []
     for line in SUMMARY.sub(lambda _: summary(records), text).splitlines():
         name = line.split("`")[1] if line.startswith("| `") else ""
         if values := _values(shown(records, name)):
             start, cell, _ = line.rsplit("|", 2)
-            seconds = f"{median(values):.1f} / {max(values):.1f}"
+            seconds = f"{median(values):.1f}" + (f" / {max(values):.1f}" if values[1:] else "")
             figures = cell.partition("<br>")[0].strip() if name in LASTING else seconds
             line = f"{start}| {figures}<br>{len(values)} trial{'s' if values[1:] else ''} |"
         lines.append(line)
@@ -207,7 +212,9 @@ def summary(records: Sequence[Record]) -> str:
     acknowledged = sum(trial["acknowledged"] for trial in trials)
     lost = sum(len(trial["violations"].get(NO_LOSS, [])) for trial in trials)
     broken = Counter(name for t in trials for name, found in t["violations"].items() if found)
-    text = f"\n**{len(trials)} faults, {acknowledged:,} acknowledged writes, {lost} lost.**\n"
+    faults = {kind.removesuffix(AFTER_TTL) for kind in ROWS if shown(records, kind)}
+    text = f"\n**{len(trials)} trials of {len(faults)} faults,"
+    text += f" {acknowledged:,} acknowledged writes, {lost} lost.**\n"
     for invariant, count in broken.items():
         text += f'In {count} of them, [the test](#the-faults) "{invariant}" failed.\n'
     return f"{text}\n"

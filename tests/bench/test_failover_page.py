@@ -115,14 +115,16 @@ def test_a_fault_that_lasts_as_long_as_the_test_has_no_figure() -> None:
 def test_the_summary_admits_lost_writes() -> None:
     lost = trial(violations={NO_LOSS: ["write 7 is lost"]})
     text = failover_page.summary([Record("switchover", trial()), Record("switchover", lost)])
-    assert "2 faults, 4,000 acknowledged writes, 1 lost" in text
+    assert "2 trials of 1 faults, 4,000 acknowledged writes, 1 lost" in text
     assert f'In 1 of them, [the test](#the-faults) "{NO_LOSS}" failed' in text
 
 
 def test_the_summary_counts_the_trials_in_the_rows() -> None:
     kinds = ("switchover", "switchover-pooled", "two-hosts-killed")
     old = Record("switchover", trial(), day="2026-01-01")
-    assert "2 faults" in failover_page.summary([old, *(Record(kind, trial()) for kind in kinds)])
+    assert "2 trials of 2 faults" in failover_page.summary(
+        [old, *(Record(kind, trial()) for kind in kinds)]
+    )
 
 
 def test_load_without_a_fault_has_its_own_table() -> None:
@@ -144,5 +146,5 @@ def test_records_are_read_as_they_were_saved(tmp_path: Any, monkeypatch: Any) ->
 def test_pages_are_what_the_recorded_figures_generate() -> None:
     records = failover_page.read()
     assert failover.CHART.read_text() == failover_page.plot(records)
-    modes = failover.FAILURE_MODES.read_text()
-    assert failover_page.with_figures(modes, records) == modes
+    for text in (page.read_text() for page in failover.PAGES):
+        assert failover_page.with_figures(text, records) == text

@@ -66,7 +66,7 @@ def test_the_search_combines_all_single_faults_and_is_told_no_combination() -> N
 
 
 def test_docs_have_a_row_for_every_fault() -> None:
-    page = Path("docs/failure-modes.md").read_text()
+    page = Path("docs/figures/failovers.md").read_text()
     rows = {line.split("`")[1]: line for line in page.splitlines() if line.startswith("| `")}
     assert {name.removesuffix("-after-ttl") for name in rows} == FAULTS.keys()
     in_drills = {name for name, line in rows.items() if "*(drill)*" in line}

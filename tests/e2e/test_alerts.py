@@ -251,7 +251,7 @@ def test_alerts_about_backups() -> None:
         )
 
 
-# The alert that reports each fault of docs/failure-modes.md, if the fault lasts.
+# The alert that reports each fault of docs/figures/failovers.md, if the fault lasts.
 LASTING = {
     "patroni-stays-frozen": "ServiceDown",
     "primary-killed": "HostDown",
