@@ -16,8 +16,9 @@ from tests.e2e.support.upgrading import pgha
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(os.getuid() != 0, reason="nsenter needs root")]
 
+# A lock waits a second for autovacuum, and `pgha try` does not predict waits for other sessions.
 TABLES = """
-CREATE TABLE IF NOT EXISTS orders AS
+CREATE TABLE IF NOT EXISTS orders WITH (autovacuum_enabled = off) AS
 SELECT id, nullif(id, 1000) % 9973 AS a, nullif(id, 1000) % 9973 AS b
 FROM generate_series(1, 5000000) id;
 CREATE TABLE IF NOT EXISTS customers (id int)"""
