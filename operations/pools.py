@@ -195,9 +195,11 @@ def _require_unchanged(node: Node, member: str, members: Sequence[PatroniMember]
 
 def _old(node: Node, member: str) -> list[dict[str, str]]:
     """Return the connections to a member from before RECONNECT, except those in session mode."""
-    kept = {name for name, each in node.cluster.databases.items() if each.pool_mode == "session"}
-    rows = (row for row in show(node, "SERVERS") if row["close_needed"] == "1")
-    old = [row for row in rows if row["database"].removesuffix(READS) not in kept]
+    rows = [row for row in show(node, "SERVERS") if row["close_needed"] == "1"]
+    # The settings may have another mode than the running PgBouncer.
+    pools = show(node, "POOLS") if rows else []
+    kept = {pool["database"] for pool in pools if pool["pool_mode"] == "session"}
+    old = [row for row in rows if row["database"] not in kept]
     roles = (read_if_up(Backends, member, fresh=True, **node.server) if old else None) or {}
     return [row for row in old if roles.get(row["remote_pid"]) == row["user"]]
 

@@ -1,9 +1,9 @@
-cluster: {postgresql_databases: {app: {pool_mode: session}}}
+# The settings have transaction mode, but no deploy has applied that yet.
 facts:
   Backends: {'77': app}
   PatroniStatus: {node1: streaming, node2: leader, node3: streaming}
 peers:
   haproxy:
     PoolAction: true
-    PoolerRows: [{close_needed: '1', database: app_ro, user: app, remote_pid: '77'}]
+    PoolerRows: [{close_needed: '1', database: app_ro, user: app, remote_pid: '77', pool_mode: session}]
 noop: this member has no pooled transaction

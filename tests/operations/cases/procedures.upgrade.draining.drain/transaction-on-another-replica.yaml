@@ -4,5 +4,5 @@ facts:
 peers:
   haproxy:
     PoolAction: true
-    PoolerRows: [{close_needed: '1', database: app_ro, user: app, remote_pid: '77'}]
+    PoolerRows: [{close_needed: '1', database: app_ro, user: app, remote_pid: '77', pool_mode: transaction}]
 noop: this member has no pooled transaction
