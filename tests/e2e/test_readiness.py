@@ -45,10 +45,11 @@ def test_a_broken_need_is_named(name):
 
 def test_a_long_replay_is_named():
     primary, (replica, _) = roles()
-    pause, resume = (needs.sql(f"SELECT pg_wal_replay_{each}()") for each in ("pause", "resume"))
+    # Patroni would undo pg_wal_replay_pause().
+    pause, resume = (f"pkill -{each} -f '^postgres:.* startup'" for each in ("STOP", "CONT"))
     with checks.broken(replica, pause, resume):
         bed.sql(primary, "SELECT pg_logical_emit_message(true, '', ''), pg_switch_wal();" * 67)
-        bed.wait_until("its name", lambda: ("replay", "take over") in unmet(replica))
+        bed.wait_until("its name", lambda: ("replay", "take over") in unmet(replica), 60)
 
 
 def test_status_check_and_alerts_agree_and_a_deploy_repairs_it():
