@@ -71,7 +71,7 @@ class _Reader:
         self.known, self.statements = known, list[Statement]()
         # By process: its last statement, since when that runs, and one with SILENT_TAGS.
         self.last, self.began = dict[int, Statement](), dict[int, float]()
-        self.silent = dict[int, Statement]()
+        self.silent, self.unseen = dict[int, Statement](), dict[int, Statement]()
         self.recent = list[Statement]()  # those that have run since the last sample
         self.blocks = dict[tuple[str, str, str], tuple[float, Block]]()
         self.wal = self.size = 0
@@ -87,6 +87,9 @@ class _Reader:
             del self.began[pid]
         elif "pgha_sample" in entry.get("context", "") and message.startswith("pgha: "):
             self._sample(json.loads(message.removeprefix("pgha: ")), now)
+            # The observer may read the locks before a silent statement, and log them after it.
+            unseen = {key: each for key, each in self.silent.items() if not each.blocks}
+            self.unseen, self.silent = {} if pid in self.last else unseen, {}
         elif match := BEGIN.match(message):
             self._begin(pid, match[1], now)
         elif re.fullmatch(r"duration: \S+ ms", message) and pid in self.began:
@@ -116,10 +119,10 @@ class _Reader:
             writer.wal_bytes += wal - self.wal
             writer.disk_bytes += max(size - self.size, 0)
         self.wal, self.size = wal, size
-        self.recent, self.silent = [self.last[pid] for pid in self.began], {}
+        self.recent = [self.last[pid] for pid in self.began]
 
     def _block(self, pid: int, transaction: str, new: Block, now: float) -> None:
         since, block = self.blocks.setdefault((transaction, new.table, new.kind), (now, new))
         block.seconds = round(now - since, 3)
         if block is new:
-            self.silent.get(pid, self.last[pid]).blocks.append(block)
+            (self.unseen | self.silent).get(pid, self.last[pid]).blocks.append(block)
