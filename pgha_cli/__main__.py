@@ -1,14 +1,23 @@
 """Start `pgha`, also as `python pgha_cli` in a checkout."""
 
+import gc
 import sys
+from functools import cache
+from importlib import metadata
 from pathlib import Path
 
 if not __package__:
     sys.path[0] = str(Path(__file__).resolve().parents[1])
 
-import pyinfra_cli  # noqa: F401  # gevent has to patch Python's modules before others use them
+# Imports create many objects and no garbage. `main` turns the collector on again.
+gc.disable()
+# For each module that it patches, gevent would read the entry points of all packages again.
+metadata.entry_points = cache(metadata.entry_points)  # type: ignore[assignment]
 
-from pgha_cli import PROJECT
+# gevent has to patch Python's modules before others use them.
+import pyinfra_cli  # noqa: E402, F401
+
+from pgha_cli import PROJECT  # noqa: E402
 
 
 def main() -> None:
@@ -17,8 +26,13 @@ def main() -> None:
     from pgha import tasks
 
     tasks.has_own_commands = True  # before other modules write their hints
+    from operations.util import patches
+
+    patches.remember_argument_types()  # the class of each fact needs them, too
     from pgha_cli.commands import pgha
 
+    gc.freeze()
+    gc.enable()
     pgha(prog_name="pgha")
 
 

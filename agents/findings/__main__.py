@@ -11,20 +11,28 @@ import json
 import sys
 from pathlib import Path
 
-from . import readiness, service, survey, verification
 from .model import SETTINGS, Settings
 
 
 def main() -> None:
+    """Import only what an action needs: `pgha status` waits for the first one."""
     settings = Settings(**json.loads(Path(SETTINGS).read_text()))
     match sys.argv[1:]:
         case ["server" | "all" as scope]:
+            from . import survey
+
             print(json.dumps(survey.report(settings, scope == "all")))
         case ["export"]:
+            from . import service
+
             service.run(settings)
         case ["ready"]:
+            from . import readiness
+
             print(json.dumps(readiness.test(settings)))
         case ["verify"]:
+            from . import verification
+
             result = verification.verify(settings)
             if result.error:
                 sys.exit(f"could not verify the pages: {result.error}")

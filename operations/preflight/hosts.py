@@ -76,6 +76,7 @@ def _connect(hosts: list[Connection], is_hasty: bool) -> None:
     def attempt(host: Connection) -> None:
         try:
             host.connect(show_errors=False, raise_exceptions=True)
+            connection.send_at_once(host)
         except ConnectError as error:
             connection.give_up(host, str(error))
 

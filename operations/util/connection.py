@@ -6,8 +6,10 @@ Firewalls and NAT forget idle connections, and a command on such a connection ne
 import os
 import re
 import shutil
+import socket
 import subprocess
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from getpass import getpass
 from pathlib import Path
@@ -122,6 +124,14 @@ def on_reconnect(action: Callable[[], bool]) -> None:
     _after_reconnect.append(action)
 
 
+def send_at_once(other: Host) -> None:
+    """Turn Nagle's algorithm off: it would delay the small packets that start each command."""
+    transport = _transport(other)
+    if transport and isinstance(transport.sock, socket.socket):  # not through a bastion
+        with suppress(OSError):  # the first command reports a lost connection
+            transport.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+
 def keep_alive() -> None:
     """Keep the connection from being idle, also while this host waits for others."""
     if transport := _transport():
@@ -159,7 +169,7 @@ def _is_connected() -> bool:
     return bool(host.connected and (transport is None or transport.is_active()))
 
 
-def _transport() -> Any:
-    """Return the SSH transport of this host, or None if it does not use SSH."""
-    client = getattr(host.connector, "client", None)
+def _transport(of: Host = host) -> Any:
+    """Return the SSH transport of a host, or None if it does not use SSH."""
+    client = getattr(of.connector, "client", None)
     return client and client.get_transport()

@@ -15,7 +15,8 @@ from operations.util.screen import show_wait
 from pgha.errors import ClusterError
 from pgha.systems.logs import Cause
 
-PAUSE_SECONDS = 1.0
+# Many states arrive within the first seconds, so a wait looks more often in these.
+PAUSE_SECONDS, SHORT_PAUSE_SECONDS, FIRST_SECONDS = 1.0, 0.25, 4
 # After two minutes with a fatal error in each period, a service will not recover without help. A
 # replica may need a minute: it logs fatal errors until the WAL that it lacks is in the archive.
 FAILING_PERIODS = 8
@@ -70,7 +71,7 @@ def wait_until(
             # Other errors can be normal: without a backup, a replica copies the primary.
             shown = seen if seen.error.is_fatal else seen.state
             show_wait(f"still waiting for {what} ({now - began:.0f} s){_colon(shown)}")
-        time.sleep(PAUSE_SECONDS)
+        time.sleep(SHORT_PAUSE_SECONDS if now - began < FIRST_SECONDS else PAUSE_SECONDS)
         forget()
 
 
