@@ -5,6 +5,6 @@ pyinfra inventory.py day2/status.py -y
 
 from operations import preflight, status
 
-if node := preflight.enter_if_fit():
+if node := preflight.enter_if_fit(status.requests):
     status.check_applications(node=node)
     status.print_status(node=node, conditions=preflight.survey().conditions)

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
 from pyinfra.api import QuoteString, StringCommand
@@ -150,10 +151,13 @@ class PackageUpdates(Fact[list[Update] | None]):
     """Return the installed packages that have a newer version, or None if that is unknown.
 
     + refresh: the command that downloads the package lists first
+    + only_for: the list may be empty if none of these packages has an update
     """
 
     @override
-    def command(self, family: Family, refresh: str = "true") -> StringCommand:
+    def command(
+        self, family: Family, refresh: str = "true", only_for: Sequence[str] = ()
+    ) -> StringCommand:
         if family == "debian":
             # "libpq5/stable,stable-security 17.7-0+deb13u1 amd64 [upgradable from: 17.6-0+deb13u1]"
             listing = (
@@ -163,6 +167,12 @@ class PackageUpdates(Fact[list[Update] | None]):
                 " dpkg-query -W -f '${db:Status-Abbrev} ${Package} ${Version} ${Version} -\\n'"
                 " | sed -n 's/^.[UFWt]. //p'"
             )
+            if only_for:  # `apt list` takes ten times as long
+                is_current = (
+                    f"apt-cache policy {shlex.join(only_for)} | awk '/Installed:/ {{ old = $2 }}"
+                    """ /Candidate:/ && old != "(none)" && old "" != $2 { exit 1 }'"""
+                )
+                listing = f"{is_current} || {listing}"
         else:
             query = "dnf -q -C --disableplugin=versionlock repoquery --upgrades --latest-limit=1"
             listing = (

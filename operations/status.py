@@ -9,9 +9,11 @@ from pyinfra import host, inventory, state
 
 from agents.findings.model import Report
 from facts.archive import WalDisk, WalRoom
+from facts.findings import MemberFindings
 from facts.gate import GateState
 from facts.patroni import PatroniStatus, RunningVersions
 from facts.pgbackrest import PgbackrestInfo
+from facts.together import Request
 from operations import operation, record, run
 from operations.findings import read_report, readiness, words
 from operations.patroni import early_failover
@@ -46,6 +48,20 @@ _backlogs = per_run(dict[str, WalRoom])
 
 def deploy(node: Node, after_deploy: bool = False) -> None:
     print_status(node=node, after_deploy=after_deploy)
+
+
+def requests(node: Node) -> list[Request]:
+    """Return what `pgha status` reads of a host, so that one command reads all of it."""
+    cluster, wanted = node.cluster, readiness.requests(node)
+    if node.is_postgres:
+        wanted += [
+            (MemberFindings, {"scope": "server"}),
+            (GateState, {**node.server}),
+            (WalDisk, {"data_dir": cluster.postgresql.data_dir}),
+        ]
+    if node.host.is_repository:
+        wanted.append((PgbackrestInfo, {"stanza": cluster.stanza}))
+    return wanted
 
 
 @operation("Look for what stops applications")

@@ -24,6 +24,7 @@ from operations.checks import (
     placement,
     pools,
     postgresql,
+    reads,
     routing,
     site,
     slots,
@@ -33,7 +34,7 @@ from operations.checks import (
 )
 from operations.checks.report import print_report
 from operations.checks.result import NOTHING, Check, Readings
-from operations.util.reading import forget
+from operations.util.reading import forget, read_together
 from operations.util.run_state import per_run
 from pgha.cluster import Node
 from pgha.secrets import Secrets
@@ -122,11 +123,20 @@ _readings = per_run(lambda: Readings(dict))
 
 def deploy(node: Node, secrets: Secrets) -> None:
     readings = _readings()
+    read_in_advance(node=node)
     run_checks(node=node, secrets=secrets, checks=CHECKS, readings=readings)
     # If the host that runs a check for all of them is lost meanwhile, the next one runs it here.
     first = [check for check in CHECKS if check.scope == "first"]
     run_checks(node=node, secrets=secrets, checks=first, readings=readings)
     print_report(node=node, checks=CHECKS, readings=readings)
+
+
+@operation("Read the state for the health checks")
+def read_in_advance(node: Node) -> None:
+    if state.is_executing:
+        # All hosts wait for this. What is slow, such as a frozen server, is left to its check.
+        read_together(reads.of_the_checks(node), seconds=5)
+    host.noop("health checks change nothing")
 
 
 @operation("Run the health checks")

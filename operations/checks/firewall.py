@@ -75,7 +75,7 @@ def evaluate(cluster: Cluster, connections: Connections) -> CheckResult:
         if _port(target, rule) in connections[source.name]
     ]
     allowed = [attempt for attempt in attempts if _may_connect(attempt.source, attempt.rule)]
-    forbidden = [attempt for attempt in attempts if attempt not in allowed]
+    forbidden = [attempt for attempt in attempts if not _may_connect(attempt.source, attempt.rule)]
     if not forbidden:
         evidence = "no connection between the hosts of this run is forbidden"
         return CheckResult("skipped", evidence)

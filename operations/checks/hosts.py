@@ -8,6 +8,7 @@ from facts.host import FreeSpace
 from facts.packages import PackageUpdates
 from facts.selinux import SelinuxDenials
 from facts.services import OutdatedServices
+from facts.together import Request
 from operations import packages
 from operations.checks.result import NOTHING, CheckResult
 from operations.monitoring.own_metrics import written_directories
@@ -125,10 +126,15 @@ class Versions(NamedTuple):
     can_read_old_versions: bool = True
 
 
+def updates_request(node: Node) -> Request:
+    own = sorted(own_packages(node, packages.needed(node)))
+    return PackageUpdates, {"family": node.platform.family, "only_for": own}
+
+
 def collect_versions(node: Node, _: Secrets) -> Versions:
     """Read the package lists that this host has; it downloads them once a day."""
-    own = own_packages(node, packages.needed(node))
-    updates = read(PackageUpdates, family=node.platform.family)
+    arguments = updates_request(node)[1]
+    updates, own = read(PackageUpdates, **arguments), arguments["only_for"]
     security = updates and [u for u in updates if u.is_security and u.package in own]
     installed = packages.versions(node, node.name)
     etcd = installed.get(Program.ETCD.package(node.platform), "")

@@ -40,9 +40,9 @@ def way_back_on(node: Node, name: str) -> MajorPlan | None:
     return progress.plan if progress and progress.state == "finished" else None
 
 
-def read_views(cluster: Cluster) -> Views:
+def read_views(cluster: Cluster, fresh: bool = True) -> Views:
     """Return how each member sees the cluster, queried from this host."""
-    return read(PatroniViews, fresh=True, urls=list(cluster.rest_urls.values())) or {}
+    return read(PatroniViews, fresh=fresh, urls=list(cluster.rest_urls.values())) or {}
 
 
 def evaluate(cluster: Cluster, views: Views, upgrade: MajorPlan | None = None) -> CheckResult:

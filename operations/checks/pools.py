@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 
 from facts.findings import Pools
 from facts.pgbouncer import PoolerMessages
+from facts.together import Request
 from operations.checks.result import CheckResult
 from operations.pgbouncer import SOCKET_DIR
 from operations.util.reading import read
@@ -18,12 +19,17 @@ NEED_SESSIONS = {
     "invalid server parameter": "a client such as pg_dump got `invalid server parameter`",
     "got packet 'A' from server": "a client has used LISTEN, and has missed a notification",
 }
+MESSAGES: Request = PoolerMessages, {"messages": [*NEED_SESSIONS]}
 Rows = Sequence[Mapping[str, str]]
 
 
-def collect(node: Node, _: Secrets) -> Rows:
+def request(node: Node) -> Request:
     port = node.cluster.pgbouncer.port
-    return read(Pools, psql=node.platform.psql, socket_dir=SOCKET_DIR, port=port)
+    return Pools, {"psql": node.platform.psql, "socket_dir": SOCKET_DIR, "port": port}
+
+
+def collect(node: Node, _: Secrets) -> Rows:
+    return read(Pools, **request(node)[1])
 
 
 def evaluate(cluster: Cluster, hosts: Mapping[str, Rows]) -> CheckResult | None:
@@ -60,7 +66,7 @@ def evaluate(cluster: Cluster, hosts: Mapping[str, Rows]) -> CheckResult | None:
 
 
 def collect_messages(_: Node, __: Secrets) -> list[str]:
-    return read(PoolerMessages, messages=[*NEED_SESSIONS])
+    return read(PoolerMessages, **MESSAGES[1])
 
 
 def sessions(cluster: Cluster, hosts: Mapping[str, Sequence[str]]) -> CheckResult | None:

@@ -29,8 +29,12 @@ def collect_pooled_writes(node: Node, secrets: Secrets) -> Facts:
 
 
 def _collect_writes(node: Node, secrets: Secrets, port: int) -> Facts:
-    members = answering_members(node.cluster, read_views(node.cluster))
-    return f"{node.name}:{port}", members, connect(node, secrets, node.host.address, port)
+    cluster, name = node.cluster, f"{node.name}:{port}"
+    members = answering_members(cluster, read_views(cluster, fresh=False))
+    sessions = connect(node, secrets, node.host.address, port)
+    if writes(cluster, name, members, sessions).status == "failed":  # the primary may have changed
+        members = answering_members(cluster, read_views(cluster))
+    return name, members, sessions
 
 
 def writes(
@@ -71,8 +75,8 @@ def pooled_writes(
 def collect_reads(node: Node, secrets: Secrets) -> tuple[object, ...]:
     """Return the servers that answer readers; a replica that is missing gets two more rounds."""
     port, sessions = node.cluster.haproxy.ro_port, list[Session]()
-    for _ in range(ROUNDS_OF_READS):
-        members = answering_members(node.cluster, read_views(node.cluster))
+    for attempt in range(ROUNDS_OF_READS):
+        members = answering_members(node.cluster, read_views(node.cluster, fresh=attempt > 0))
         if not healthy_replicas(members) and _has_only_way_back(node):
             return node.name, members, sessions, True
         times = 2 * len(healthy_replicas(members)) or 1

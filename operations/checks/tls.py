@@ -90,7 +90,8 @@ def collect_certificates(node: Node, secrets: Secrets) -> HostCertificates:
 
 def _add(state: HostCertificates, node: Node, identity: ServiceIdentity, secrets: Secrets) -> None:
     name, directory = identity.name, identity.directory
-    files = read(ServiceCertificates, directories=[directory]) or {}
+    directories = [each.directory for each in node.cluster.identities(node.host)]
+    files = read(ServiceCertificates, directories=directories) or {}
     shown = files.get(directory) or CertificateFiles(request="", certificate="", access="")
     now = utc_now()
     try:

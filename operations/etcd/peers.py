@@ -6,9 +6,10 @@ certificate is from an earlier release, which could lose the quorum. Therefore t
 begins to require the name only in a run that has given it to all members before.
 """
 
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from facts.etcd import AcceptedPeers, EtcdMembers, EtcdVotes
+from facts.together import Request
 from operations import run
 from operations.etcd.members import DROP_IN
 from operations.util.reading import read, read_if_up
@@ -27,7 +28,7 @@ class Peers(NamedTuple):
 @once
 def decide(node: Node) -> Peers:
     """Decide for all members before the first change, so that the plan announces each restart."""
-    paths: dict[str, Any] = {"drop_in": DROP_IN, "environment": node.platform.etcd_environment}
+    paths = request(node)[1]
     states = {m.name: read_if_up(AcceptedPeers, m.name, **paths) for m in node.cluster.etcd_members}
     strict, new, old = ([n for n in states if states[n] == s] for s in ("members", "none", "all"))
     issues = run.includes_phase("certificates")
@@ -45,3 +46,7 @@ def _can_restart(cluster: Cluster, name: str) -> bool:
     members = (m for m in cluster.etcd_members if votes.get(cluster.etcd_client_url(m)))
     is_healthy = {m.peer_url for m in listed} <= {*map(cluster.etcd_peer_url, members)}
     return bool(listed) and is_healthy and not would_lose_quorum(len(listed), len(listed))
+
+
+def request(node: Node) -> Request:
+    return AcceptedPeers, {"drop_in": DROP_IN, "environment": node.platform.etcd_environment}

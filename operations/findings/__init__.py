@@ -126,7 +126,7 @@ def _declared(cluster: Cluster) -> dict[str, Any]:
 
 def read_report(node: Node, scope: Scope) -> Report | None:
     """Return what this member finds, or None if it lacks the program."""
-    report = read(MemberFindings, fresh=True, scope=scope)
+    report = read(MemberFindings, scope=scope)
     if report is None:
         return None
     found = [_with_clients(node.cluster, each, report.is_primary) for each in report.findings]

@@ -2,13 +2,16 @@
 
 import shlex
 from collections.abc import Sequence
+from typing import Any
 
 import gevent
 
 from agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
 from agents.findings.needs import NETWORK
 from facts.readiness import FailedLogins, UnmetNeeds
+from facts.together import Request
 from operations import run
+from operations.util import connection
 from operations.util.reading import read_if_up
 from operations.util.wait import within
 from pgha.cluster import Node
@@ -26,6 +29,17 @@ def verdict(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readi
     """Return whether a failover would work; None if there can be none, or if it is due now."""
     members = [each for each in members if not node.cluster.host(each.name).is_dedicated]
     return readiness.verdict(members, _test(node, members, is_new)) if members[1:] else None
+
+
+def requests(node: Node) -> list[Request]:
+    """Return what a verdict that need not be new reads of a host, if all members are healthy."""
+    members = node.cluster.promotable_members
+    if len(members) == 1 or connection.down():  # a login there would wait for its timeout
+        return []
+    wanted: list[Request] = [(UnmetNeeds, {"is_new": False})] if node.host in members else []
+    if logins := _logins(node, node.host, members):
+        wanted.append((FailedLogins, logins))
+    return wanted
 
 
 def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[str]) -> list[str]:
@@ -51,37 +65,42 @@ def _test(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readine
     cluster, healthy = node.cluster, {member.name for member in members if member.is_healthy}
     tested = [each for each in cluster.promotable_members if each.name in healthy]
     own = {
-        m.name: gevent.spawn(read_if_up, UnmetNeeds, m.name, True, is_new=is_new) for m in tested
+        m.name: gevent.spawn(read_if_up, UnmetNeeds, m.name, is_new, is_new=is_new) for m in tested
     }
     others = [each for each in cluster.hosts if each.name in run.active_hosts()]
-    logins = [gevent.spawn(_log_in, node, each, tested) for each in others]
+    logins = [gevent.spawn(_log_in, node, each, tested, is_new) for each in others]
     needs = {name: [*found] for name, each in own.items() if (found := each.get()) is not None}
     for name, unmet in (pair for each in logins for pair in each.get().items()):
         needs.setdefault(name, []).append(unmet)
     return needs
 
 
-def _log_in(node: Node, source: Host, members: Sequence[Host]) -> dict[str, Unmet]:
+def _log_in(node: Node, source: Host, members: Sequence[Host], is_new: bool) -> dict[str, Unmet]:
     """Try the ways to the members that only another host can try."""
+    logins = _logins(node, source, members)
+    errors = read_if_up(FailedLogins, source.name, is_new, **logins) if logins else None
+    need, stage = ("clients", TAKE_OVER) if source.is_haproxy else ("backup", ARCHIVE)
+    return {
+        name: Unmet(need, stage, f"{source.name} cannot connect to it: {error}", NETWORK)
+        for name, error in (errors or {}).items()
+    }
+
+
+def _logins(node: Node, source: Host, members: Sequence[Host]) -> dict[str, Any]:
+    """Return the arguments of FailedLogins, or none for a host that logs in to no member."""
     cluster, identity = node.cluster, ServiceIdentity("pgbouncer", source.name)
     if source.is_haproxy:
         login = shlex.quote(
             f"port={cluster.postgresql.port} dbname=postgres {cluster.server_verification}"
             f" connect_timeout=5 sslcert={identity.certificate} sslkey={identity.key}"
         )
-        user, need, stage = "pgbouncer", "clients", TAKE_OVER
         commands = {
             each.name: f"{PATRONI_CURL} -So /dev/null {cluster.rest_url(each)}/liveness"
             f" && {node.platform.psql} -Xwc '' -h {each.address} {login}"
             for each in members
         }
-    elif source.is_repository and cluster.pgbackrest.transport == "ssh":
-        user, need, stage = "postgres", "backup", ARCHIVE
+        return {"user": "pgbouncer", "commands": commands}
+    if source.is_repository and cluster.pgbackrest.transport == "ssh":
         commands = {m.name: f"timeout 15 ssh -no LogLevel=error {m.address} true" for m in members}
-    else:
-        return {}
-    errors = read_if_up(FailedLogins, source.name, True, user=user, commands=commands) or {}
-    return {
-        name: Unmet(need, stage, f"{source.name} cannot connect to it: {error}", NETWORK)
-        for name, error in errors.items()
-    }
+        return {"user": "postgres", "commands": commands}
+    return {}

@@ -67,9 +67,9 @@ def enter(more: More = lambda _: (), leaving: Sequence[Host] = ()) -> Node:
     return survey().nodes[host.name]
 
 
-def enter_if_fit() -> Node | None:
+def enter_if_fit(more: More = lambda _: ()) -> Node | None:
     """Return this host. If it cannot be a node, continue with the other hosts."""
-    _pass(lambda _: (), (), drops_unfit=True)
+    _pass(more, (), drops_unfit=True)
     return survey().nodes.get(host.name)
 
 

@@ -4,6 +4,7 @@ from pyinfra import state
 
 from facts.etcd import EtcdAuthEnabled, EtcdMembers, EtcdUserNames, EtcdVotes
 from facts.files import KnownFilesAndUnits
+from facts.host import HostHardware
 from facts.membership import ConfiguredHosts
 from facts.network import InterfaceOf
 from facts.packages import DivertedFiles
@@ -18,33 +19,27 @@ from facts.postgresql import (
 )
 from facts.readiness import AccessRules
 from facts.ssh import SshKeys
-from facts.tls import Handshakes, ServiceCertificates, TrustedServers
+from facts.tls import TrustedServers
 from facts.together import Request
 from operations import packages, run
+from operations.etcd import peers
 from operations.patroni import dynamic_config, limits
 from operations.pgbackrest import restore_test
 from operations.postgresql import SYSTEM_ROLES
 from operations.preflight import data, environment, other_software
+from operations.tls import certificates
 from pgha.cluster import Node
 
 
 def of_a_deploy(node: Node) -> list[Request]:
     """Return what preflight reads in advance, in the command of the entrance."""
-    cluster, address = node.cluster, node.host.address
-    identities = cluster.identities(node.host)
-    directories = [identity.directory for identity in identities]
     requests: list[Request] = [
         environment.request(node),
         other_software.request(node),
         known_files(),
         packages.request(node),
-        (ServiceCertificates, {"directories": directories}),
+        *certificates.requests(node),
         (TrustedServers, {}),
-    ]
-    requests += [
-        (Handshakes, {"address": address, "directory": identity.directory, "ports": ports})
-        for identity in identities
-        if (ports := cluster.tls_ports(identity))
     ]
     if node.platform.is_debian:
         requests.append((DivertedFiles, {}))
@@ -57,7 +52,7 @@ def of_a_deploy(node: Node) -> list[Request]:
     if node.is_postgres:
         requests += _of_postgresql(node)
     if node.is_haproxy:
-        requests += [(InterfaceOf, {"address": address}), (PoolLimit, {})]
+        requests += [(InterfaceOf, {"address": node.host.address}), (PoolLimit, {})]
     return requests
 
 
@@ -67,7 +62,7 @@ def known_files() -> Request:
 
 def _of_etcd(node: Node) -> list[Request]:
     endpoints = {"endpoints": node.cluster.etcd_endpoints}
-    requests: list[Request] = [(EtcdVotes, endpoints)]
+    requests: list[Request] = [(EtcdVotes, endpoints), peers.request(node)]
     if run.first_of(node.cluster.etcd_members):
         requests += [
             (EtcdAuthEnabled, {**endpoints, "member": node.name}),
@@ -87,13 +82,14 @@ def _of_postgresql(node: Node) -> list[Request]:
         (MonitoringRole, server),
         (StoredVerifiers, {**server, "roles": SYSTEM_ROLES}),
         (PatroniCluster, rest_api),
+        (PatroniConfig, rest_api),
         dynamic_config.applied_request(node),
         limits.request(node),
+        (HostHardware, {"path": cluster.postgresql.wal_dir or cluster.postgresql.data_dir}),
         (AccessRules, {"data_dir": cluster.postgresql.data_dir}),
     ]
     if run.first_of(cluster.postgres_members):
         requests += [
-            (PatroniConfig, rest_api),
             (PatroniStatus, {"urls": cluster.rest_urls}),
             (RestartParameters, server),
             (DatabaseMebibytes, server),

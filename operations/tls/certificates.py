@@ -13,6 +13,7 @@ from pyinfra.api import QuoteString, StringCommand
 
 from facts.files import ComponentState
 from facts.tls import CertificateFiles, Handshakes, ServiceCertificates, TrustedCertificates
+from facts.together import Request
 from operations import Commands, operation
 from operations.pgbackrest import site
 from operations.pgbackrest.hosts import SERVER
@@ -138,6 +139,20 @@ def publish_expiry(node: Node, company_end: datetime | None = None) -> Commands:
     if current and current["user"] == "postgres":
         desired = owned_by("postgres")
     yield from files.update(desired, "already published")
+
+
+def requests(node: Node) -> list[Request]:
+    """Return the facts about this host's certificates: first its files, then its ports."""
+    cluster, address = node.cluster, node.host.address
+    identities = cluster.identities(node.host)
+    return [
+        (ServiceCertificates, {"directories": [identity.directory for identity in identities]}),
+        *(
+            (Handshakes, {"address": address, "directory": identity.directory, "ports": ports})
+            for identity in identities
+            if (ports := cluster.tls_ports(identity))
+        ),
+    ]
 
 
 def stale_ports(node: Node, identity: ServiceIdentity) -> list[int]:

@@ -10,6 +10,7 @@ import difflib
 import hashlib
 import shlex
 import time
+from base64 import b64encode
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -33,6 +34,7 @@ from pgha.postgres import session
 ROUNDED_SECONDS = 1
 # systemd itself parses a timer's calendar before the new timer replaces the old one.
 CALENDAR_CHECK = "sed -n s/^OnCalendar=//p {} | xargs -d '\\n' systemd-analyze calendar >/dev/null"
+BATCH_SIZE = 40  # a command line has at most 128 kB
 TEMPLATES = PROJECT / "templates"
 
 
@@ -59,6 +61,22 @@ class Directory:
     user: str = "root"
     group: str = "root"
     mode: str = "755"
+
+
+class Batch(StringCommand):
+    """Several commands in one round trip. The first failure ends them.
+
+    Each gets its input from one line of stdin. `read` fails for a line that a lost connection has
+    cut off, and `printf` is part of the shell, so no content appears in a command line.
+    """
+
+    def __init__(self, parts: Sequence[StringCommand]) -> None:
+        self.parts = parts
+        texts = (str(part.connector_arguments.get("_stdin", "")) for part in parts)
+        lines = [b64encode(text.encode()).decode() for text in texts]
+        commands = (part.get_raw_value().removeprefix(AS_OWNER) for part in parts)
+        steps = (f'read -r line && printf %s "$line" | base64 -d | ( {each} )' for each in commands)
+        super().__init__(AS_OWNER + " &&\n".join(steps), _stdin="\n".join(lines) + "\n")
 
 
 @cache
@@ -138,10 +156,16 @@ def differing(
 
 
 def write(changed: Sequence[File | Directory], then: str | StringCommand = "") -> Commands:
-    """Yield one command per item; `then` is part of the last, so no interruption separates them."""
-    for item in changed:
-        is_last = item is changed[-1]
-        yield _command(item, StringCommand(" && ", then) if is_last and then else StringCommand(""))
+    """Write the items in their order. The last one has a command of its own, which includes `then`.
+
+    So no interruption separates these two.
+    """
+    first = [_command(item, StringCommand("")) for item in changed[:-1]]
+    for start in range(0, len(first), BATCH_SIZE):
+        parts = first[start : start + BATCH_SIZE]
+        yield Batch(parts) if parts[1:] else parts[0]
+    for item in changed[-1:]:
+        yield _command(item, StringCommand(" && ", then) if then else StringCommand(""))
 
 
 def write_and_run(changed: Sequence[File | Directory], then: str | StringCommand) -> Commands:

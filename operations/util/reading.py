@@ -85,10 +85,13 @@ def _read(source: Any, fact: type[FactBase[T]], fresh: bool, arguments: dict[str
     return result
 
 
-def read_together(requests: Sequence[Request]) -> list[Any] | None:
-    """Read several facts of this host in one command; None for one that could not be read."""
+def read_together(requests: Sequence[Request], seconds: int = 0) -> list[Any] | None:
+    """Read several facts of this host in one command; None for one that could not be read.
+
+    + seconds: a limit for each fact
+    """
     began = time.monotonic()
-    results = host.get_fact(Together, requests=requests)
+    results = host.get_fact(Together, requests=requests, seconds=seconds)
     pairs = zip(requests, results or [], strict=False)
     known = {_key(*request): result for request, result in pairs if result is not None}
     remember(host.name, known, began)

@@ -1,5 +1,6 @@
 """What preflight reads from a host. The commands run on this machine."""
 
+import os
 import shutil
 import socket
 import subprocess
@@ -114,6 +115,25 @@ def test_together_returns_each_fact_and_none_for_a_failed_one() -> None:
     """The output of the first one has no newline at its end."""
     requests = [(Words, {"words": words}) for words in ("one two", "fail", "three\\n", "four")]
     assert read(Together(), requests=requests) == [["one", "two"], None, ["three"], ["four"]]
+
+
+class Shell(Words):
+    def command(self, words):
+        return words
+
+
+def test_facts_run_at_once_except_those_that_log_in_to_postgresql(tmp_path):
+    os.mkfifo(pipe := tmp_path / "pipe")
+    alone = f": psql; mkdir {tmp_path}/lock && sleep 0.1 && rmdir {tmp_path}/lock && echo alone"
+    commands = [f"timeout 20 cat {pipe}", f"echo both | timeout 20 tee {pipe}", alone, alone]
+    results = read(Together(), requests=[(Shell, {"words": each}) for each in commands])
+    assert results == [["both"], ["both"], ["alone"], ["alone"]]
+
+
+def test_a_late_fact_ends_only_its_own_lane():
+    commands = ["! : psql", "echo psql", ": psql; sleep 60", "echo psql", "echo 'other'"]
+    results = read(Together(), requests=[(Shell, {"words": each}) for each in commands], seconds=2)
+    assert results == [None, ["psql"], None, None, ["other"]]
 
 
 @pytest.fixture

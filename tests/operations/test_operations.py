@@ -52,6 +52,7 @@ WITHOUT_CASES = {
     "procedures.leaving.remove.forget_hosts",
     "procedures.leaving.remove.note_hosts",
     "monitoring.export.export_configuration",
+    "checks.read_in_advance",
     "record.save",
     "record.save_objects",
     "run.barrier",

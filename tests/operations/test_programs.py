@@ -56,3 +56,15 @@ def test_a_version_that_cannot_be_imported_does_not_replace_the_old_one(install,
 @pytest.mark.parametrize("package", [findings, site_guard])
 def test_the_other_programs_can_be_imported_alone(install, package):
     assert not any(map(run, install(package)))
+
+
+def test_a_batch_keeps_contents_out_of_its_command_and_writes_no_file_that_is_cut_off(tmp_path):
+    texts = ["sécret '\\n $x\n", "", "a\n" * 50_000, "last\n"]
+    owner = tmp_path.owner(), tmp_path.group()
+    batch, _ = files.write([files.File(f"{tmp_path}/{n}", t, *owner) for n, t in enumerate(texts)])
+    command, stdin = batch.get_raw_value(), str(batch.connector_arguments["_stdin"])
+    assert "cret" not in command
+    for received, complete in ((stdin[:-101], 2), (stdin, 3)):
+        done = subprocess.run(["sh", "-c", command], input=received, text=True)
+        assert (done.returncode == 0) == (received == stdin)
+        assert [path.read_text() for path in sorted(tmp_path.iterdir())] == texts[:complete]

@@ -201,7 +201,7 @@ def run(operation: Callable[..., Any], case: Mapping[str, Any]) -> Outcome:
     with _fake_pyinfra(case, cluster, here):
         try:
             for command in _inner(operation)(**_arguments(operation, case, cluster)):
-                outcome.commands.append(command)
+                outcome.commands += getattr(command, "parts", [command])
         except PyinfraError as error:
             outcome.refusal = str(error)
     print_reports()

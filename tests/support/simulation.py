@@ -29,10 +29,11 @@ from facts.gate import Gate
 from facts.host import DataDirectory, HostIdentity
 from facts.sites import Sites
 from operations import checks, run, sessions
+from operations.checks import reads
 from operations.procedures import accidents, drill, put_back
 from operations.procedures.importing import actions
 from operations.procedures.sandbox import look, migration
-from operations.util import other_site
+from operations.util import other_site, reading
 from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.deploy.membership import ListedHost
@@ -53,6 +54,7 @@ PLAN = MajorPlan(18, 19, f"{PREFIX}node2", f"{PREFIX}node3", "7", "2026-03-01 12
 PROMPTED = "prompted_sudo_password"
 
 is_reading: list[str] = []
+logged_reads = set[object]()
 
 
 @dataclass
@@ -69,6 +71,7 @@ class Simulation:
     + adoption: by host, the flags of an adoption; None for hosts that pgha has deployed
     + leaving, imports, cas: the hosts of a removal, imported databases, and trusted CAs
     + log: the file that gets a line for each command that changes a host
+    + reads: the file that gets a line for each command that reads a host. With it, the checks run
     + site: "follows" or "writes" with another site, "alone" if that is lost, "" without one
     """
 
@@ -91,6 +94,7 @@ class Simulation:
     was_restored: bool = False
     sudo_password: str = ""
     log: str = os.devnull
+    reads: str = ""
     # By host, what commands have done: replaced programs, and the steps of a restore.
     outdated: dict[str, list[str]] = field(default_factory=dict)
     plans: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -248,8 +252,8 @@ class Simulation:
     def PackageUpdates(self, _: str, **__: Any) -> list[Update]:
         return [Update(package, "99", "99.1") for package in self.updates]
 
-    def OutdatedServices(self, host: str) -> list[str]:
-        return self.outdated.get(host, [])
+    def OutdatedServices(self, host: str) -> dict[str, str]:
+        return dict.fromkeys(self.outdated.get(host, []), "/usr/lib/replaced")
 
     def UnloggedTables(self, host: str, **__: Any) -> list[str]:
         return self.unlogged if host == self.primary else []
@@ -372,7 +376,9 @@ def install(description: str, kind: type[Simulation] = Simulation) -> None:
             simulation.sudo_password in passwords
         )
         if self.host.executing_op_hash and name not in is_reading:
-            simulation.run(name, str(command), str(options.get("_stdin") or ""))
+            parts = [(p, p.connector_arguments) for p in getattr(command, "parts", ())]
+            for part, given in parts or [(command, options)]:
+                simulation.run(name, str(part), str(given.get("_stdin") or ""))
         return execute(self, command, *more, **options)
 
     def connect(self: FakeConnector) -> None:
@@ -386,7 +392,10 @@ def install(description: str, kind: type[Simulation] = Simulation) -> None:
     FakeConnector.run_shell_command, FakeConnector.connect = run_command, connect  # type: ignore[method-assign,assignment]
     time.sleep, time.monotonic = sleep, lambda: now() + skipped[0]  # type: ignore[assignment]
     other_site.linked = _with_other_site  # type: ignore[assignment]
-    checks.CHECKS = ()
+    if simulation.reads:
+        _log_reads(Path(simulation.reads))
+    else:
+        checks.CHECKS, vars(reads)["of_the_checks"] = (), lambda _: []
     _replace_sessions(simulation)
 
 
@@ -412,6 +421,22 @@ def _replace_sessions(simulation: Simulation) -> None:
 def _with_other_site(cluster: Cluster, _: object) -> Cluster:
     """Return a cluster whose other site, if it has one, needs no folder."""
     return replace(cluster, other=cluster) if cluster.general.other_folder else cluster
+
+
+def _log_reads(file: Path) -> None:
+    """Log each different read once: fake hosts lack many answers, so runs repeat their reads."""
+    read = Host.get_fact
+
+    def get_fact(self: Host, fact: Any, **arguments: Any) -> Any:
+        requests = [(fact, arguments), *arguments.get("requests", ())]
+        own, *parts = ((self.name, reading._key(*request)) for request in requests)
+        if own not in logged_reads:
+            with file.open("a") as log:
+                log.write(f"{self.name.removeprefix(PREFIX)} {fact.__name__}\n")
+        logged_reads.update([own, *parts])
+        return read(self, fact, **arguments)
+
+    Host.get_fact = get_fact  # type: ignore[method-assign,assignment]
 
 
 def _answer_facts(simulation: Simulation) -> None:
