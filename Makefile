@@ -10,7 +10,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: help setup cluster demo docs test lint unit unit-slow test-oracle test-matrix short e2e test-long test-backup test-alerts test-faults test-random test-baseline \
     test-bucket test-upgrades test-lifecycle test-sites test-vm test-import test-adopt test-shapes el-smoke debian-smoke pg19-smoke \
     test-el test-el8 test-el9 test-el10 test-all test-shard acceptance test-vagrant \
-    bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-pools bench-upgrade reference screenshots recording clean lock
+    bench bench-accidents bench-failover bench-cancels bench-backup bench-bucket bench-pools bench-upgrade reference outputs screenshots recording clean lock
 
 # What the test hosts run: debian13, debian13-pg17, forky, forky-pg19, el8, el9, or an image such as
 # rockylinux:9.
@@ -242,6 +242,11 @@ reference: .venv/ready  ## write the pages of commands, settings, checks, alerts
 	$(BIN)/python -m pgha.settings.reference
 	$(BIN)/python -m pgha.systems.platforms_page
 	$(BIN)/python -m tests.reference
+
+outputs: export PGHA_TESTBED = pgha-test
+outputs: export PGHA_WRITE = 1
+outputs: .venv/ready  ## run the commands of the task pages, and write their output into the pages
+	$(call on_containers,tests/e2e/test_outputs.py)
 
 screenshots: .venv/ready  ## take the pictures of the live page, after `make demo`
 	$(BIN)/python -m tests.testbed.screenshots

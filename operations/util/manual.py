@@ -11,7 +11,7 @@ from pgha.errors import ClusterError
 FOLDER = PROJECT / "docs"
 IS_INSTALLED = PROJECT.parent.name == "pgha_cli"
 # Front matter, and comments for the programs that write parts of a page.
-HIDDEN = re.compile(r"\A---\n.*?\n---\n+| *<!--.*?-->\n*", re.DOTALL)
+HIDDEN = re.compile(r"\A---\n.*?\n---\n+|(?<=\n)<!--.*?-->\n+| <!--.*?-->", re.DOTALL)
 # Where sections of a page are now. Deployed alerts and users' runbooks still name the old page.
 MOVED = {"databases": "cdc", "growing": "hosts", "leaving": "hosts", "maintenance": "hosts"}
 

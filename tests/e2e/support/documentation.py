@@ -14,16 +14,22 @@ ACCIDENT = "2026-03-01 14:29:00+01:00"
 EXAMPLES = {
     "192.0.2.": f"{SUBNETS[bed.NAME]}.",  # hosts have the same last number as in the examples
 }
+OUTPUT_MARK = "<!-- written by `make outputs` -->"
+OUTPUT = re.compile(rf"\n.*{OUTPUT_MARK}\n\n *```text\n(?s:.*?)```\n")
+
+
+def paragraph_with(page: str, text: str) -> str:
+    content = OUTPUT.sub("", (bed.ROOT / "docs" / f"{page}.md").read_text())
+    return next(
+        paragraph
+        for paragraph in content.split("\n\n")
+        if text in paragraph and (paragraph.startswith("    ") or "```" in paragraph)
+    )
 
 
 def printed(page: str, text: str) -> str:
     """Return the first commands on a page that contain a text."""
-    paragraph = next(
-        paragraph
-        for paragraph in (bed.ROOT / "docs" / f"{page}.md").read_text().split("\n\n")
-        if text in paragraph and (paragraph.startswith("    ") or "```" in paragraph)
-    )
-    return dedent(re.sub(r" *```.*\n?", "", paragraph))
+    return dedent(re.sub(r" *```.*\n?", "", paragraph_with(page, text)))
 
 
 def keepalives() -> str:

@@ -1,0 +1,49 @@
+"""Write what the manual's commands print into its pages, with the names of the examples."""
+
+import re
+from datetime import datetime, timedelta
+from textwrap import indent
+
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.documentation import OUTPUT, OUTPUT_MARK, paragraph_with
+from tests.testbed.hosts import SUBNETS
+
+MOST_LINES = 36
+TIMES = {
+    r"20\d\d-\d\d-\d\d \d\d:\d\d:\d\d": "%Y-%m-%d %H:%M:%S",
+    r"20\d\d-\d\d-\d\d \d\d:\d\d(?!:)": "%Y-%m-%d %H:%M",
+    **{rf"20\d{{6}}{each}\d{{6}}": f"%Y%m%d{each}%H%M%S" for each in "-_T"},
+    r"(?<!\d )(?<![\d:])\d\d:\d\d:\d\d": "%H:%M:%S",
+}
+
+
+def as_example(output: str, shift: timedelta, names: dict[str, str]) -> str:
+    for actual, example in (names | {f"{SUBNETS[bed.NAME]}.": "192.0.2."}).items():
+        output = output.replace(actual, example)
+    for pattern, form in TIMES.items():
+        parts = re.split(f"({pattern})", output)
+        parts[1::2] = [f"{datetime.strptime(each, form) + shift:{form}}" for each in parts[1::2]]
+        output = "".join(parts)
+    lines = [line.rstrip() for line in output.strip("\n").splitlines()]
+    if len(lines) > MOST_LINES:
+        lines[MOST_LINES // 2 : -MOST_LINES // 4] = ["  …"]
+    return "\n".join(lines)
+
+
+def write(page: str, text: str, output: str, seconds: float) -> None:
+    """Put an output below the command with a text. If only numbers differ, the page stays."""
+    path, command = bed.ROOT / "docs" / f"{page}.md", paragraph_with(page, text).rstrip()
+    before, _, after = path.read_text().partition(f"\n\n{command}\n")
+    minutes = f"about {seconds / 60:.0f} minutes"
+    duration = "seconds" if seconds < 30 else "about a minute" if seconds < 90 else minutes
+    block = (
+        f"\nOn a small cluster, this takes {duration}: {OUTPUT_MARK}\n\n```text\n{output}\n```\n"
+    )
+    block = indent(block, "    " if command.startswith("    ```") else "")
+    old = match[0] if (match := OUTPUT.match(after)) else ""
+    if _shape(old) != _shape(block):
+        path.write_text(f"{before}\n\n{command}\n{block}{after.removeprefix(old)}")
+
+
+def _shape(text: str) -> list[str]:
+    return sorted(re.sub(r"[\dA-F ]", "", text).splitlines())
