@@ -92,7 +92,7 @@ def test_a_kill_removes_the_copy_and_the_restore_test_has_waited_for_that():
     with open_session() as process:
         bed.on("pgbackrest", f"systemctl start --no-block {unit}")
         log = f"journalctl -n 1 -u {unit}"
-        bed.wait_until("its wait", lambda: "waiting for another" in bed.on("pgbackrest", log))
+        bed.wait_until("its wait", lambda: "waiting until the copy" in bed.on("pgbackrest", log))
         process.kill()
         bed.on("pgbackrest", f"systemctl start {unit}", timeout=deadlines.REJOIN)
     assert is_gone()
