@@ -69,3 +69,8 @@ def test_each_metric_of_a_panel_is_limited_to_the_chosen_cluster(name):
     known = r'\w+\{cluster="\$cluster".*?}|".*?"|(\w+ by|on) \(.*?\)|\w+\(|\[\w+]|\b(and|or|bool)\b'
     for panel in DASHBOARDS[name][1]:
         assert re.findall("[a-zA-Z_]+", re.sub(known, "", panel.query)) == []
+
+
+def test_the_certificate_passes_the_strict_verification_of_patroni(folder):
+    verify = ["openssl", "verify", "-x509_strict", "-no_check_time", "-CAfile", "ca.crt"]
+    subprocess.run([*verify, "client.crt"], cwd=folder / "clusters/shop", check=True)
