@@ -21,7 +21,7 @@ def one_host(path, name, settings=""):
 
 @pytest.fixture(scope="module")
 def online(tmp_path_factory):
-    states.enter_bare(False, PGHA_NODES="2", PGHA_SHARED="1")
+    states.enter_bare(False, PGHA_SHARED="1")
     folder = one_host(tmp_path_factory.mktemp("online"), "node1")
     folder.run("pgha deploy -y")
     return folder
@@ -32,7 +32,7 @@ def test_a_wheel_deploys_a_host_without_a_route(online, tmp_path):
     folder.run(printed("offline", "pip wheel").replace("'.[", f"'{bed.ROOT}["))
     folder.run(printed("offline", "--no-index"))
     bed.on("node1", printed("offline", "apt-ftparchive"), timeout=deadlines.INSTALL)
-    first, second = map(bed.container, bed.NODES)
+    first, second = map(bed.container, ("node1", "node2"))
     run(f"docker cp {first}:/srv/pgha-packages - | docker cp - {second}:/srv")
     bed.on("node2", "ip route delete default && rm -f /etc/apt/sources.list{,.d/*}")
     bed.on("node2", printed("offline", "offline.list"))

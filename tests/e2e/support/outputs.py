@@ -8,7 +8,9 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import OUTPUT, OUTPUT_MARK, paragraph_with
 from tests.testbed.hosts import SUBNETS
 
-MOST_LINES = 36
+MOST_LINES, WIDTH, GAP = 36, 130, "  …"
+# Most commands print these lines, which the output of `pgha status` shows once.
+REPEATED = r"Connect to|  (postgresql://|password  |sslrootcert ).*|Last backup: .*|  \w+ +\d s"
 TIMES = {
     r"20\d\d-\d\d-\d\d \d\d:\d\d:\d\d": "%Y-%m-%d %H:%M:%S",
     r"20\d\d-\d\d-\d\d \d\d:\d\d(?!:)": "%Y-%m-%d %H:%M",
@@ -18,22 +20,30 @@ TIMES = {
 
 
 def as_example(output: str, shift: timedelta, names: dict[str, str]) -> str:
+    # In a table, the shorter address must keep the width of its column.
+    output = re.sub(rf"( {SUBNETS[bed.NAME]}\.\d+)(?= [ |])", r"\1  ", output)
     for actual, example in (names | {f"{SUBNETS[bed.NAME]}.": "192.0.2."}).items():
         output = output.replace(actual, example)
     for pattern, form in TIMES.items():
         parts = re.split(f"({pattern})", output)
         parts[1::2] = [f"{datetime.strptime(each, form) + shift:{form}}" for each in parts[1::2]]
         output = "".join(parts)
+    return output
+
+
+def shortened(output: str) -> str:
+    output = re.sub(rf"(?m)^(({REPEATED}|{GAP})\n+)+", f"{GAP}\n", output + "\n")
     lines = [line.rstrip() for line in output.strip("\n").splitlines()]
     if len(lines) > MOST_LINES:
-        lines[MOST_LINES // 2 : -MOST_LINES // 4] = ["  …"]
-    return "\n".join(lines)
+        lines[MOST_LINES // 2 : -MOST_LINES // 4] = [GAP]
+    return "\n".join(line[:WIDTH] + ("…" if line[WIDTH:] else "") for line in lines)
 
 
 def write(page: str, text: str, output: str, seconds: float) -> None:
     """Put an output below the command with a text. If only numbers differ, the page stays."""
     path, command = bed.ROOT / "docs" / f"{page}.md", paragraph_with(page, text).rstrip()
     before, _, after = path.read_text().partition(f"\n\n{command}\n")
+    output = output.strip("\n") if text == "pgha status" else shortened(output)
     minutes = f"about {seconds / 60:.0f} minutes"
     duration = "seconds" if seconds < 30 else "about a minute" if seconds < 90 else minutes
     block = (
