@@ -27,7 +27,7 @@ from operations.util.errors import ABOVE
 from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.wait import look_at, retry, wait_until
-from pgha.cluster import ETCDCTL, Cluster, Node
+from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.metrics import PORTS
@@ -179,7 +179,6 @@ def _desired_files(node: Node, peer_name: str) -> list[File | Directory]:
                 "etcd/service.conf.j2",
                 start_file=paths.start_file,
                 data=paths.data,
-                etcdctl=ETCDCTL,
                 port=node.cluster.etcd.client_port,
             ),
         ),
