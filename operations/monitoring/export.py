@@ -50,7 +50,8 @@ def export_configuration(cluster: Cluster, secrets: Secrets) -> Commands:
 
 def _write_own(folder: Path, cluster: Cluster, secrets: Secrets) -> None:
     if (folder / CLUSTERS).is_dir():
-        raise ClusterError(f"several clusters share {folder}", f"Add {option('into', folder)}.")
+        hint = f"Add {option('into', folder.absolute())}."
+        raise ClusterError(f"cannot overwrite {folder}: several clusters share it", hint)
     _write_certificates(folder, cluster, secrets)
     rules = alert_rules.merged({cluster.general.name: server.linked_groups(cluster)})
     _write_common(folder, _config(cluster, Path()), rules)

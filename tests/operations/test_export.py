@@ -74,3 +74,10 @@ def test_each_metric_of_a_panel_is_limited_to_the_chosen_cluster(name):
 def test_the_certificate_passes_the_strict_verification_of_patroni(folder):
     verify = ["openssl", "verify", "-x509_strict", "-no_check_time", "-CAfile", "ca.crt"]
     subprocess.run([*verify, "client.crt"], cwd=folder / "clusters/shop", check=True)
+
+
+def test_a_plain_export_leaves_a_shared_folder_alone_and_names_its_full_path(folder, monkeypatch):
+    monkeypatch.chdir(folder.parent)
+    with pytest.raises(ClusterError, match=re.escape(str(folder))):
+        export._write_own(folder.relative_to(folder.parent), cluster_with(), SECRETS)
+    assert "wiki-patroni" in (folder / "prometheus.yml").read_text()
