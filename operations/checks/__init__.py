@@ -134,7 +134,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
 @operation("Read the state for the health checks")
 def read_in_advance(node: Node) -> None:
     if state.is_executing:
-        # All hosts wait for this. What is slow, such as a frozen server, is left to its check.
+        # All hosts wait for this step, so a slow read times out here, and its check repeats it.
         read_together(reads.of_the_checks(node), seconds=5)
     host.noop("health checks change nothing")
 

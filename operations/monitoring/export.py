@@ -38,7 +38,7 @@ def export_configuration(cluster: Cluster, secrets: Secrets) -> Commands:
         except OSError as error:
             raise ClusterError(
                 f"could not write {error.filename}: {error.strerror}",
-                "Use a folder that you may write to.",
+                "Choose a writable folder.",
             ) from None
 
     yield FunctionCommand(write, (), {})
@@ -61,7 +61,7 @@ def add_to_shared(folder: Path, cluster: Cluster, secrets: Secrets) -> None:
     """Write the part of a cluster, then the common files from the parts of all clusters."""
     name = cluster.general.name
     if not (folder / CLUSTERS).is_dir() and any((folder / n).exists() for n in (CONFIG, RULES)):
-        raise ClusterError(f"{folder} has another {CONFIG} or {RULES}", "Name a new folder.")
+        raise ClusterError(f"{folder} has another {CONFIG} or {RULES}", "Choose an empty folder.")
     own = folder / CLUSTERS / name
     own.mkdir(parents=True, exist_ok=True)
     config = yaml.safe_load(_config(cluster, own.relative_to(folder)))
@@ -77,7 +77,7 @@ def add_to_shared(folder: Path, cluster: Cluster, secrets: Secrets) -> None:
         if {*parts.get(name, part)["addresses"]}.isdisjoint(part["addresses"]):
             raise ClusterError(
                 f"{folder} has another cluster with the name {name}",
-                f"One Prometheus could not tell them apart. If that one is gone, delete {own}.",
+                f"One Prometheus could not tell them apart. If the other is gone, delete {own}.",
             )
         _write_certificates(own, cluster, secrets)
         _write(own, {PART: yaml.safe_dump(part, sort_keys=False)})

@@ -158,7 +158,7 @@ def differing(
 def write(changed: Sequence[File | Directory], then: str | StringCommand = "") -> Commands:
     """Write the items in their order. The last one has a command of its own, which includes `then`.
 
-    So no interruption separates these two.
+    So an interrupted run cannot write the last file and skip `then`.
     """
     first = [_command(item, StringCommand("")) for item in changed[:-1]]
     for start in range(0, len(first), BATCH_SIZE):
