@@ -85,10 +85,13 @@ apt-get $options -qq -o Acquire::Languages=none -o Acquire::Retries=0 -eany upda
   known=$(apt-cache $options policy "$@" | awk '/^[^ ]/ {n = $1} /Candidate: [0-9]/ {print n}') &&
   for name; do echo "$known" | grep -qxF "$name:" || echo unknown "$name"; done
 """
-# "Inst libpq5 [17.6-1] (18.6-3 …)" has the installed version in brackets.
+# Lines such as "   libpq5 (17.6-1 => 18.6-3)" below headings. With --print-uris, apt installs
+# nothing, and takes a third of the time of --simulate. A "*" marks a package that is purged.
 APT_EFFECTS = """
-apt-get $options -s install --no-install-recommends "$@" | awk '$1 == "Remv" { print "removed", $2 }
-  $1 == "Inst" { print ($3 ~ /^[[]/ ? "upgraded" : "added"), $2, substr($0, index($0, "(") + 1) }'
+apt-get $options --print-uris -V -o quiet=1 -o APT::Get::Show-Upgraded=1 -o APT::Output-Version=0 \\
+    install --no-install-recommends "$@" | awk '/^[^ ]/ { kind = "" }
+  /NEW packages/ { kind = "added" } /will be (upgraded|DOWNGRADED):/ { kind = "upgraded" }
+  /will be REMOVED/ { kind = "removed" } kind && /^ / { gsub(/[()*]/, ""); print kind, $1, $NF }'
 """
 # A table with headings such as "Upgrading:". With strict=0, unknown packages are left out.
 DNF_EFFECTS = """
