@@ -70,6 +70,12 @@ def attempt(
     if not verdict.passes and (verdict.passes is False or waited > PATIENT_SECONDS):
         candidate = replace(observe(settings, keys, is_thorough=True), waited=waited)
         verdict = gate.verdict(keys, candidate)
+    last = gate.last_primary(keys)
+    is_repeated = verdict.passes and last.name == settings.name and not last.is_promoted
+    if is_repeated and pre_promote.is_accepted():
+        # The service and pre_promote can both get here. The second one passes only because of the
+        # first one's record, so it must not report that this member has all commits.
+        verdict = Verdict(True, "a loss of commits was accepted")
     is_late = verdict.passes is False or waited >= gate.REPORT_SECONDS
     if not verdict.passes and is_late and keys.leader == settings.name:
         if pre_promote.is_accepted():

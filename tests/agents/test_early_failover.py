@@ -24,7 +24,8 @@ from agents.common.keys import (
     Key,
     Keys,
 )
-from agents.early_failover import cancels, gate, probes, pulse, selftest, status, votes
+from agents.early_failover import cancels, gate, pre_promote, probes, pulse, selftest, status, votes
+from agents.early_failover.candidate import attempt
 from agents.early_failover.gate import (
     REFUSAL,
     REPORTS,
@@ -576,3 +577,12 @@ def test_a_late_first_look_at_replicas_that_acknowledge_nothing_closes_the_port(
     monkeypatch.setattr(cancels.Stall, "seconds", lambda *_: 0.5)
     monkeypatch.setattr(cancels, "_look_at", Mock(side_effect=[{"replica": "8"}, {"replica": "9"}]))
     assert [guard._is_stalled(), guard._is_stalled()] == [True, False]
+
+
+def test_an_accepted_loss_is_also_reported_after_its_passage(monkeypatch):
+    before, position = keys("node2", sync={"leader": "node1"}, running=(2, 3)), Position(1, 90)
+    state = after(before, gate.passage(before, "node2", position))
+    monkeypatch.setattr(pre_promote, "is_accepted", lambda: True)
+    settings: Any = SimpleNamespace(name="node2")
+    answer = attempt(settings, Mock(), state, Candidate("node2", position, 3), 3)
+    assert answer == "allowed: a loss of commits was accepted"
