@@ -34,8 +34,8 @@ from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
 from pgha.sites import site_report
 from pgha.tasks import State
-from pgha.text import count, listed, table, wrapped
-from pgha.wal import SEGMENT_BYTES, format_size
+from pgha.text import count, listed, size, table, wrapped
+from pgha.wal import SEGMENT_BYTES
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10
@@ -316,7 +316,7 @@ def _members(
             purpose = cluster.host(name).is_dedicated and member.purpose  # a tag may be by hand
             role = (purpose or member.role).replace("_", " ").title()
             timeline = str(member.timeline or "unknown")
-            lag = "unknown" if member.lag is None else format_size(member.lag)
+            lag = "unknown" if member.lag is None else size(member.lag)
             lag = "" if role == "Leader" else lag
         state_ = member.state if member else "unknown"
         if state_ == "unreachable" and name in kept:
@@ -395,5 +395,4 @@ def last_backup(cluster: Cluster) -> str:
         return f"unknown, because {info['unreadable']}" if info["unreadable"] else "none"
     last = info["backups"][-1]
     stopped = datetime.fromtimestamp(last["stopped"], UTC)
-    size = last["size"] >> 20
-    return f"{last['type']} {last['label']}, {stopped:%Y-%m-%d %H:%M} UTC, {size} MiB"
+    return f"{last['type']} {last['label']}, {stopped:%Y-%m-%d %H:%M} UTC, {size(last['size'])}"

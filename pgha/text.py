@@ -39,7 +39,7 @@ def size(value: float) -> str:
     for unit, power in (("TB", 40), ("GB", 30), ("MB", 20)):
         if value >= 2**power:
             return f"{value / 2**power:.1f} {unit}"
-    return f"{value / 1024:.0f} kB"
+    return f"{value / 1024:.0f} kB" if value >= 1024 else f"{value:.0f} B"
 
 
 def sentence(text: str) -> str:

@@ -21,13 +21,6 @@ def format_lsn(lsn: int) -> str:
     return f"{lsn >> 32:X}/{lsn & 0xFFFFFFFF:X}"
 
 
-def format_size(size: int) -> str:
-    """Return an amount of WAL in bytes as text, such as "16 MiB"."""
-    if size < 1 << 20:
-        return f"{size} B" if size < 1 << 10 else f"{size >> 10} KiB"
-    return f"{size >> 20} MiB"
-
-
 def segment_number(name: str) -> int:
     """Return the number of a segment, counted from LSN 0/0 on any timeline."""
     return int(name[8:16], 16) * SEGMENTS_PER_FILE_ID + int(name[16:24], 16)

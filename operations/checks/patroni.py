@@ -14,7 +14,7 @@ from pgha.procedures.upgrade.major import MajorPlan
 from pgha.safety import PatroniMember, leader, promotable
 from pgha.secrets import Secrets
 from pgha.tasks import command
-from pgha.wal import format_size
+from pgha.text import size
 
 PENDING = "has a pending restart"
 
@@ -88,7 +88,7 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     follows = primary is not None and primary.role == "standby_leader"
     if replicas and not (synchronous or follows) and cluster.general.durability != "async":
         problems.append("no replica is synchronous: none takes over if the primary fails")
-    lag = format_size(max((member.lag or 0 for member in replicas), default=0))
+    lag = size(max((member.lag or 0 for member in replicas), default=0))
     title = "standby leader" if follows else "primary"
     evidence = f"{title} {primary.name} on timeline {primary.timeline}, " if primary else ""
     expected = len(cluster.promotable_members) - 1
@@ -144,8 +144,8 @@ def _member_problems(
     elif primary and member.timeline != primary.timeline:
         problems.append(f"{member.name} is on timeline {member.timeline}, not {primary.timeline}")
     elif not member.is_leader and (member.lag is None or member.lag > max_lag_mib << 20):
-        lag = "unknown" if member.lag is None else format_size(member.lag)
-        problems.append(f"lag of {member.name} is {lag}, limit {max_lag_mib} MiB")
+        lag = "unknown" if member.lag is None else size(member.lag)
+        problems.append(f"lag of {member.name} is {lag}, limit {size(max_lag_mib << 20)}")
     if member.pending_restart:
         problems.append(f"{member.name} {PENDING}")
     return problems

@@ -12,8 +12,7 @@ from pgha.cluster import Cluster, Node
 from pgha.safety import PatroniMember, leader
 from pgha.secrets import Secrets
 from pgha.tasks import command
-from pgha.text import listed
-from pgha.wal import format_size
+from pgha.text import listed, size
 
 
 def collect_zone(node: Node, _: Secrets) -> object:
@@ -55,7 +54,7 @@ def delay(_: Cluster, replicas: Mapping[str, tuple[int, bool]]) -> CheckResult |
     if not replicas:
         return None
     return result(
-        ", ".join(f"{name} is {format_size(lag)} behind" for name, (lag, _) in replicas.items()),
+        ", ".join(f"{name} is {size(lag)} behind" for name, (lag, _) in replicas.items()),
         [
             f"{name} is further behind than its replica_delay"
             for name, (lag, is_overdue) in replicas.items()

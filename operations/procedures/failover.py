@@ -16,8 +16,7 @@ from operations.util.wait import wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.safety import PatroniMember, leader, plan_failover
-from pgha.text import sentence
-from pgha.wal import format_size
+from pgha.text import sentence, size
 
 
 @once
@@ -39,13 +38,14 @@ def consequences(node: Node, candidate: str | None) -> list[str]:
     lines = [sentence(reason)] if (reason := obstacle(node)) else []
     lines.append(f"{new.name} will become the primary.")
     lines += [
-        f"{member.name} has {format_size((member.replayed or 0) - (new.replayed or 0))} more WAL,"
+        f"{member.name} has {size((member.replayed or 0) - (new.replayed or 0))} more WAL,"
         " whose commits will be lost."
         for member in members
         if (member.replayed or 0) > (new.replayed or 0) and member.timeline == new.timeline
     ]
     if down:
         lines.append(f"Commits that are only on {' or '.join(down)} will be lost permanently.")
+        lines.append("If such a host returns, copy its data before its Patroni discards them.")
     return lines
 
 

@@ -7,7 +7,7 @@ from agents.site_guard.protocol import Site
 from pgha import sites
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.wal import format_size
+from pgha.text import size
 
 # The limit is in seconds, because every WAL switch adds up to 16 MiB of lag for a moment.
 MAX_LAG_SECONDS = 10
@@ -33,7 +33,7 @@ def role(site: Site) -> str:
 
 
 def lag_text(lag: Lag) -> str:
-    return f"{format_size(lag.bytes)}, {lag.seconds:.0f} s" if lag.seen else "unknown"
+    return f"{size(lag.bytes)}, {lag.seconds:.0f} s" if lag.seen else "unknown"
 
 
 def problems(cluster: Cluster, own: Site, other: Site, lag: Lag) -> list[str]:
@@ -83,7 +83,7 @@ def loss(own: Site, lag: Lag, now: float) -> list[str]:
         return ["The loss is unknown: this host has never reached the other site's primary."]
     seen = f"{datetime.fromtimestamp(lag.seen, UTC):%F %T} UTC, {now - lag.seen:.0f} s ago"
     lost = (
-        f"Its last {max(lag.seconds, 1):.0f} s of writes are lost ({format_size(lag.bytes)} of WAL)"
+        f"Its last {max(lag.seconds, 1):.0f} s of writes are lost ({size(lag.bytes)} of WAL)"
         if lag.bytes
         else "This site has all its writes until then"
     )

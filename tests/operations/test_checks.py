@@ -297,7 +297,7 @@ def test_patroni_needs_no_synchronous_standby_with_async_durability() -> None:
     [
         ({"state": "stopped"}, "node2 is stopped"),
         ({"timeline": 2}, "timeline 2, not 3"),
-        ({"lag": 17 << 20}, "lag of node2 is 17 MiB, limit 16 MiB"),
+        ({"lag": 17 << 20}, "lag of node2 is 17.0 MB, limit 16.0 MB"),
         ({"lag": None}, "lag of node2 is unknown"),
         ({"pending_restart": True}, "node2 has a pending restart"),
         ({"role": "leader", "state": "running"}, "2 leaders: node1, node2"),
@@ -310,7 +310,7 @@ def test_patroni_with_an_unhealthy_replica(cluster: Cluster, changes: Any, probl
 
 def test_patroni_allows_a_lag_at_the_limit(cluster: Cluster) -> None:
     at_limit = member("node2", lag=16 << 20)
-    expect(patroni(cluster, member("node1"), at_limit, member("node3")), "ok", "16 MiB")
+    expect(patroni(cluster, member("node1"), at_limit, member("node3")), "ok", "16.0 MB")
 
 
 def test_patroni_with_a_lost_member_that_etcd_still_lists(cluster: Cluster) -> None:

@@ -34,7 +34,7 @@ Cluster pgha
 
   Member  Host       Role            State        TL  Lag
   node1   10.0.0.11  Leader          running      1
-  node2   10.0.0.12  Quorum Standby  streaming    1   2 KiB
+  node2   10.0.0.12  Quorum Standby  streaming    1   2 kB
   node3   10.0.0.13                  unreachable
 
 Connect to
@@ -45,7 +45,7 @@ Connect to
   password     the entry app in secrets.yml
   sslrootcert  copy /etc/pgha/ca.crt from any host
 
-Last backup: full 20250101-010000F, 2025-01-01 01:00 UTC, 30 MiB
+Last backup: full 20250101-010000F, 2025-01-01 01:00 UTC, 30.0 MB
 """
     )
     assert max(map(len, screen.splitlines())) <= 100

@@ -16,7 +16,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.safety import PatroniMember, leader, promotable
 from pgha.tasks import command, option
-from pgha.wal import format_size
+from pgha.text import size
 
 
 def require_ready(node: Node, action: str) -> str:
@@ -86,7 +86,7 @@ def _problem(cluster: Cluster, members: list[PatroniMember]) -> str:
         return "no primary is running"
     for replica in (member for member in promotable(members) if not member.is_leader):
         if (replica.lag or 0) > cluster.verify.max_lag_mib << 20:
-            return f"{replica.name} lags {format_size(replica.lag or 0)} behind"
+            return f"{replica.name} lags {size(replica.lag or 0)} behind"
         # If another replica stopped now, commits would wait for Patroni to choose this one.
         if not replica.is_synchronous and cluster.general.durability != "async":
             return f"{replica.name} is not a synchronous standby yet"
