@@ -30,8 +30,9 @@ HEADER = ("Cluster", "Status", "Primary", "Replicas", "Failover", "Backup (UTC)"
 
 def show(task: str, inventories: Mapping[str, Path], is_json: bool) -> NoReturn:
     """Print a line for each cluster, the worst first, and exit with the status of the worst."""
-    clusters = _run_all("status", inventories)
-    for name, result in _run_all(task, inventories).items() if task != "status" else ():
+    results = _run_all(task, inventories) if task != "status" else {}
+    clusters = _run_all("status", inventories)  # shows the readiness test that a check has run
+    for name, result in results.items():
         level, problems = _judge(result)
         clusters[name] |= {task: result, "status": level, "problems": problems}
     documents = [{"folder": name, **each} for name, each in sorted(clusters.items())]

@@ -93,7 +93,7 @@ def backup(
     problems += _unit_problems(units, causes or {})
     hint = (
         f"{_where(cluster)}, look at `pgbackrest info`, `systemctl list-timers` and `journalctl"
-        " -u 'pgbackrest-backup*' -u 'pgha-check@*'`."
+        " -u 'pgbackrest-backup*' -u 'pgha-check@*'`. `systemctl start` repeats a failed unit."
     )
     return result("; ".join(evidence), problems, hint)
 

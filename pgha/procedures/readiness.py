@@ -42,6 +42,8 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
     candidates = [name for name in healthy if name != primary.name and can(name, TAKE_OVER)]
     followers = [name for name in healthy if can(name, *_replica_stages(name, primary.name))]
     problems, hint = describe(needs)
+    if healthy == [primary.name]:
+        problems.append(f"the loss of {primary.name} would also lose its newest commits")
     if not candidates:
         return Verdict("failed", "not ready, no member could take over", problems, hint)
     takes_over = f"{' or '.join(candidates)} would take over"

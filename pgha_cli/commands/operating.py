@@ -103,7 +103,7 @@ def try_migration(
 
     \b
         pgha try add-index.sql
-        pgha try --max-lock 5s -- python manage.py migrate
+        pgha -c ../shop try --max-lock 5s -- python manage.py migrate
     """
     limit, path = math.inf if max_lock is None else parse_limit(max_lock), Path(words[0])
     is_file = path.suffix.lower() == ".sql" or (path.exists() and not shutil.which(words[0]))

@@ -146,7 +146,8 @@ def wait_until_ready(process: Any, copy: Database, recovery: Recovery, title: st
                 return
             match text.split():
                 case ["progress", _, segments]:
-                    line.detail = f"WAL segment {segments} of about {recovery.segments}"
+                    total = max(int(segments), recovery.segments)
+                    line.detail = f"WAL segment {segments} of about {total}"
                 case ["progress", *used]:
                     line.detail = f"{size(sum(map(int, used)) << 10)} of {size(recovery.size)}"
                 case _:
