@@ -22,7 +22,7 @@ HOSTS = {"canary": "node1", "wiki": "node2", "shop": "node3"}
 
 @pytest.fixture(scope="module")
 def top(tmp_path_factory):
-    states.enter_bare(PGHA_SHARED="1")
+    states.enter_installed(PGHA_SHARED="1")
     top = Folder(tmp_path_factory.mktemp("clusters"))
     top.create(adapted(printed(PAGE, "monitoring_networks =")).replace("ers =", "ers |="))
     shutil.move(top.path / "group_data" / "all.py", top.path / "common.py")

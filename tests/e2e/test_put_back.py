@@ -7,12 +7,18 @@ from pathlib import Path
 
 import pytest
 
+from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.databases import page
 from tests.e2e.support.upgrading import pgha
 
 pytestmark = pytest.mark.long
 SHOP = (Path(__file__).parent / "shop.sql").read_text()
+
+
+@pytest.fixture(scope="module")
+def state() -> states.State:
+    return states.SINGLE
 
 
 def sql(script: str, database: str = "shop") -> str:

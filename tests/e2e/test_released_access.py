@@ -37,7 +37,7 @@ ELECTION_SECONDS = 10
 
 @pytest.fixture(scope="module", autouse=True)
 def released() -> None:
-    states.enter_bare(PGHA_SHARED="1")
+    states.enter_installed(PGHA_SHARED="1")
     command = bed.command("deploy.py", "-y", *DATA)
     subprocess.run(command, cwd=control.release(RELEASE), check=True, timeout=deadlines.DEPLOY)
 

@@ -19,7 +19,7 @@ RELEASE, MOST_STEPS = "c25e9d6c", 30
 
 @pytest.fixture(scope="module", autouse=True)
 def released():
-    states.enter_bare()
+    states.enter_installed()
     command = bed.command("deploy.py", "-y")
     subprocess.run(command, cwd=control.release(RELEASE), check=True, timeout=deadlines.DEPLOY)
 

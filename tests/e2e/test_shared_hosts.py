@@ -23,7 +23,7 @@ WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"
 @pytest.fixture(scope="module")
 def small() -> Target:
     """A deployed cluster of four hosts."""
-    states.enter_bare(PGHA_SHARED="1")
+    states.enter_installed(PGHA_SHARED="1")
     bed.deploy()
     return bed.TARGET
 

@@ -18,7 +18,7 @@ LYON = Site(FOLDER / "lyon", ["node3"], "haproxy2")  # after node3 has left the 
 
 @pytest.fixture(scope="module", autouse=True)
 def filled():
-    states.enter_bare()
+    states.enter_installed()
     if PARIS.inventory.exists():  # with PGHA_KEEP=1
         return
     PARIS.write()

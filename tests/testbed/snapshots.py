@@ -58,7 +58,10 @@ def take(testbed: str, name: str, version: str, hosts: Sequence[Host]) -> None:
         docker("commit", host.container, _image(testbed, name, host), timeout=600)
         return f"saved {host.container}"
 
-    containers.in_parallel(hosts, save)
+    # A primary archives its last segment before it stops, so the other hosts stop later.
+    members = [host for host in hosts if "postgres" in host.groups]
+    containers.in_parallel(members, save)
+    containers.in_parallel([host for host in hosts if host not in members], save)
     containers.remove(testbed)
     _copy(STATE / testbed, folder)
     description.write_text(json.dumps({"version": version, "time": time.time(), "images": images}))

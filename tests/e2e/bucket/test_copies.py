@@ -15,7 +15,7 @@ SHOP = BucketCluster("shop", ["node1", "node2", "node3"])
 
 @pytest.fixture(scope="module", autouse=True)
 def cluster():
-    states.enter_bare(PGHA_SHARED="1")
+    states.enter_installed(PGHA_SHARED="1")
     MINIO.start()
     SHOP.begin(MINIO)
     SHOP.run("pgha deploy -y")

@@ -21,7 +21,7 @@ RESERVE = "/data/pgdata/pg_wal/pgsql_tmp.pgha-reserve"
 
 @pytest.fixture(scope="module", autouse=True)
 def cluster():
-    states.enter_bare(PGHA_SHARED="1")
+    states.enter_installed(PGHA_SHARED="1")
     MINIO.start()
     for node in NODES:
         script = f"apt-get -q update; {disks.INSTALL}; mkdir /data; {disks.MOUNT}; disk /data 900M"

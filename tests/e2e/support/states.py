@@ -17,8 +17,9 @@ from functools import cache
 
 from tests.e2e.support import deadlines, firewalls, sites
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.upgrading import change_settings, pgha
-from tests.testbed import control, image, snapshots, system
+from tests.e2e.support.restores import replace_hosts
+from tests.e2e.support.upgrading import change_settings
+from tests.testbed import containers, control, image, installed, snapshots, system
 from tests.testbed.hosts import STATE
 
 # What decides about the hosts of a state, beside their image.
@@ -51,10 +52,11 @@ def wait_healthy() -> None:
 
 @dataclass(frozen=True)
 class State:
-    """How a state is built from another one, or from bare hosts.
+    """How a state is built from another one, or from new hosts.
 
     + environment: selects the hosts and their groups; see tests/testbed/hosts.py
     + wait: returns when the hosts are ready after their start
+    + is_bare: the new hosts have no packages yet
     """
 
     name: str
@@ -62,12 +64,14 @@ class State:
     parent: "State | None" = None
     environment: Mapping[str, str] = field(default_factory=dict)
     wait: Callable[[], object] = wait_healthy
+    is_bare: bool = False
 
 
 def _deploy() -> None:
     """Deploy to hosts of which one has a user postgres already, which is no system user."""
     home = bed.platform().postgres_home
-    bed.on("node3", f"id postgres 2>/dev/null || useradd -m -u 1500 -d {home} postgres")
+    replace_hosts("node3")
+    bed.on("node3", f"useradd -m -u 1500 -d {home} postgres")
     bed.deploy()
 
 
@@ -93,25 +97,25 @@ def deploy_with_machine(*options: str) -> bed.Run:
     return bed.deploy(*options, timeout=deadlines.EMULATED_DEPLOY)
 
 
-def _upgrade_to_pgdg() -> None:
-    change_settings(packages_source="pgdg")
-    bed.deploy()
-    pgha("upgrade", "-y")
+def _deploy_17_of_pgdg() -> None:
+    change_settings(packages_source="pgdg", postgresql_version=17)
     bed.deploy()
 
 
 DEPLOYED = State("deployed", _deploy)
+# For modules whose subject is SQL.
+SINGLE = State("single", bed.deploy, None, {"PGHA_NODES": "1"})
 # The repository host is also in the group monitoring.
 MONITORED = State("monitored", bed.deploy, DEPLOYED, {"PGHA_MONITORING": "1"})
 # The inventory lacks this parameter, so the cluster has drifted.
 LOGICAL = State("logical", _deploy_logical, DEPLOYED)
 # PostgreSQL 17 with nothing but Debian's packages; the same with those of PGDG.
-PG17 = State("pg17", _deploy_17)
-PG17_OF_PGDG = State("pg17-of-pgdg", _upgrade_to_pgdg, PG17)
+PG17 = State("pg17", _deploy_17, is_bare=True)
+PG17_OF_PGDG = State("pg17-of-pgdg", _deploy_17_of_pgdg, is_bare=True)
 # Each host had another firewall before, or none.
-FIREWALLS = State("firewalls", _deploy_with_firewalls, None, {"PGHA_SHARED": "1"})
+FIREWALLS = State("firewalls", _deploy_with_firewalls, None, {"PGHA_SHARED": "1"}, is_bare=True)
 # node2 is a virtual machine.
-WITH_VM = State("vm", deploy_with_machine, None, {**ONE_NODE, "PGHA_VM": "1"})
+WITH_VM = State("vm", deploy_with_machine, None, {**ONE_NODE, "PGHA_VM": "1"}, is_bare=True)
 TWO_SITES = State("two-sites", sites.deploy_both, None, {"PGHA_NODES": "6"}, sites.roles)
 
 
@@ -128,9 +132,31 @@ def enter_bare(is_hardened: bool = True, **environment: str) -> None:
     """Start new hosts without any deploy, and one host outside the cluster."""
     bed.select(environment)
     if not is_kept():
-        bed.testbed("down")
-        shutil.rmtree(STATE / bed.NAME, ignore_errors=True)
+        _remove_hosts()
     bed.up() if is_hardened else bed.testbed("up")
+
+
+def enter_installed(**environment: str) -> None:
+    """Do the same with hosts that have their packages already, which saves a minute."""
+    bed.select(environment)
+    if is_kept() or base() != system.DEFAULT_BASE or os.environ.get("PGHA_RELEASE"):
+        enter_bare(True, **environment)
+        return
+    chosen, hosts = system.choose(base()), [*bed.HOSTS.values()]
+    if not installed.exist(chosen, hosts):
+        enter_bare(True, **environment | {"PGHA_NODES": "1", "PGHA_MONITORING": "0"})
+        bed.deploy("--data=phases=packages")
+        installed.save(chosen, [*bed.HOSTS.values()])
+        bed.select(environment)
+    _remove_hosts()
+    containers.ensure_network(bed.NAME)
+    containers.ensure_running(bed.NAME, hosts, installed.name)
+    bed.up()
+
+
+def _remove_hosts() -> None:
+    bed.testbed("down")
+    shutil.rmtree(STATE / bed.NAME, ignore_errors=True)
 
 
 def enter(state: State) -> None:
@@ -148,7 +174,12 @@ def enter(state: State) -> None:
     )
     version = _version(base())
     if not snapshots.exists(bed.NAME, name, version):
-        enter(state.parent) if state.parent else enter_bare(True, **state.environment)
+        if state.parent:
+            enter(state.parent)
+        elif state.is_bare:
+            enter_bare(True, **state.environment)
+        else:
+            enter_installed(**state.environment)
         bed.select(state.environment)
         state.build()
         _settle()
