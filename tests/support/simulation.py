@@ -9,7 +9,7 @@ import os
 import re
 import sys
 import time
-from dataclasses import dataclass, field, replace
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -72,6 +72,7 @@ class Simulation:
     + leaving, imports, cas: the hosts of a removal, imported databases, and trusted CAs
     + log: the file that gets a line for each command that changes a host
     + reads: the file that gets a line for each command that reads a host. With it, the checks run
+    + history: the file that gets the state after each command, as a killed run would leave it
     + site: "follows" or "writes" with another site, "alone" if that is lost, "" without one
     """
 
@@ -95,6 +96,7 @@ class Simulation:
     sudo_password: str = ""
     log: str = os.devnull
     reads: str = ""
+    history: str = ""
     # By host, what commands have done: replaced programs, and the steps of a restore.
     outdated: dict[str, list[str]] = field(default_factory=dict)
     plans: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -316,6 +318,8 @@ class Simulation:
             self.site, self.primary = "writes", self.primary or host
         elif removed := re.search(r"member remove (\w+)", command):
             self.etcd.remove(removed[1])
+        elif "member add" in command:
+            self.etcd = sorted({*self.etcd, host})
         elif "--unit pgha-install-updates" in command:
             self.outdated[host] = ["patroni"] * ("patroni" in self.updates and host in NODES)
         elif "systemctl start pgha-upgrade" in command:
@@ -335,6 +339,11 @@ class Simulation:
         elif "systemctl enable --now patroni" in command:
             self.stopped = [name for name in self.stopped if name != host]
             self.primary = self.primary or host
+
+    def save(self) -> None:
+        if self.history:
+            with Path(self.history).open("a") as history:
+                history.write(json.dumps(asdict(self), sort_keys=True) + "\n")
 
     def note(self, host: str, command: object) -> None:
         with Path(self.log).open("a") as log:
@@ -379,6 +388,7 @@ def install(description: str, kind: type[Simulation] = Simulation) -> None:
             parts = [(p, p.connector_arguments) for p in getattr(command, "parts", ())]
             for part, given in parts or [(command, options)]:
                 simulation.run(name, str(part), str(given.get("_stdin") or ""))
+                simulation.save()
         return execute(self, command, *more, **options)
 
     def connect(self: FakeConnector) -> None:

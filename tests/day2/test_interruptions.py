@@ -1,0 +1,39 @@
+"""From the state after any command of a task, the same task reaches the same end.
+
+The simulation has no half-finished commands. The suites on containers kill real runs.
+"""
+
+import json
+from dataclasses import replace
+from itertools import groupby
+
+import pytest
+
+from tests.support.matrix import USES, Condition, run_cell
+
+TASKS = (
+    "restore", "clone", "upgrade", "upgrade --major", "upgrade --keep", "upgrade --undo", "remove",
+    "destroy",
+)  # fmt: skip
+
+
+@pytest.mark.parametrize("task", TASKS)
+def test_the_same_command_continues(task, secrets_file, tmp_path):
+    history = tmp_path / "history"
+
+    def states_after(start):
+        history.write_text("")
+        use = replace(USES[task], fields=start | {"history": str(history)})
+        run, _ = run_cell(use, Condition(), secrets_file, tmp_path)
+        assert run.code == 0, f"{start}\n{run.output[-600:]}"
+        return [json.loads(line) for line, _ in groupby(history.read_text().splitlines())]
+
+    *unfinished, end = states_after(USES[task].fields)
+    assert unfinished
+    for state in unfinished:
+        assert result(states_after(state)[-1]) == result(end), state
+
+
+def result(state):
+    moved = {host: len(paths) for host, paths in state["moved"].items()}
+    return bool(state["primary"]), {*state["stopped"]}, state["versions"], state["upgrade"], moved
