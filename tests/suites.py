@@ -25,17 +25,12 @@ from tests.testbed.hosts import STATE
 ROOT = STATE.parent
 RESULTS = STATE / "suites"
 TESTBED = {"PGHA_TESTBED": os.environ.get("PGHA_TESTBED", "pgha-test")}
-# The tests that also run on other systems, by their markers.
-SYSTEMS = {
-    "debian13-pg17": "smoke or debian_smoke",
-    "forky-pg19": "smoke or debian_smoke",
-    "el8": "el",
-    "el9": "el",
-    "el10": "el",
-}
+# The rows of test_journey.py. On Enterprise Linux 8, all tests with the marker `el` run instead.
+JOURNEYS = ("debian13-pg17", "forky-pg19", "el9", "el10")
 # Each fault once, and the same rounds of the search each time.
 OPTIONS = {
     "faults": {"PGHA_FAULTS": "every", "PGHA_ROUNDS": "1", "PGHA_SEED": "1"},
+    "enterprise_linux": {"PGHA_BASE": "el9"},
     "baseline": {"PGHA_SEED": "1"},
     "random": {"PGHA_ROUNDS": "4", "PGHA_SEED": "1"},
 }
@@ -82,11 +77,18 @@ def suites() -> list[Suite]:
     return [
         Suite("matrix", [matrix], "not e2e", {"PGHA_MATRIX": "whole", "PYTEST_ADDOPTS": "-n auto"}),
         *(suite for pair in zip(names, modules, strict=True) for suite in _suites_of(*pair)),
-        *(Suite(base, modules, marker, {"PGHA_BASE": base}) for base, marker in SYSTEMS.items()),
+        Suite(
+            "el8",
+            [each for each in modules if "enterprise" not in each.name],
+            "el",
+            {"PGHA_BASE": "el8"},
+        ),
     ]
 
 
 def _suites_of(name: str, module: Path) -> list[Suite]:
+    if name == "journey":
+        return [Suite(base, [module], "e2e", {"PGHA_BASE": base}) for base in JOURNEYS]
     options = OPTIONS.get(name, {})
     if name not in PARTS:
         return [Suite(name, [module], "e2e", options)]
