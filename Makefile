@@ -50,16 +50,17 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py \
     tests/operations/test_site_folders.py
 
 # These search through many cases, or have other programs check the generated files.
-SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_matrix day2/test_previews \
+SLOW_TESTS := $(patsubst %,tests/%.py,day2/test_deploy day2/test_interruptions day2/test_matrix day2/test_previews \
     agents/test_accidents agents/test_defects agents/test_failover_model oracle/test_generated oracle/test_reviewed \
     pgha/postgres/test_real_logins pgha_cli/test_cluster_folder templates/test_adopt_script templates/test_alerts \
+    day2/test_ca_rotation_run day2/test_procedures facts/test_as_owner pgha/procedures/test_migration \
     templates/test_restore_script templates/test_shell)
 
-unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (three minutes)
+unit: .venv/ready $(BIN)/promtool  ## run the quick tests that need no hosts (90 seconds)
 	$(BIN)/pytest -q $(FACT_TESTS)
 	$(BIN)/pytest -q -n auto $(patsubst %,--ignore=%,tests/e2e $(FACT_TESTS) $(SLOW_TESTS))
 
-unit-slow: .venv/ready $(BIN)/promtool  ## run the other tests that need no hosts (two minutes)
+unit-slow: .venv/ready $(BIN)/promtool  ## run the other tests that need no hosts (four minutes)
 	$(BIN)/pytest -q -n auto $(SLOW_TESTS)
 
 test-oracle: export PGHA_CASES ?= 2000
@@ -110,7 +111,7 @@ test-bucket: .venv/ready  ## back up to MinIO, SeaweedFS and Azurite (needs micr
 	$(call on_containers,--exitfirst -rP tests/e2e/bucket)
 
 test-alerts: export PGHA_TESTBED = pgha-test
-test-alerts: .venv/ready  ## inject the fault of each alert, and see it arrive (an hour and a half)
+test-alerts: .venv/ready  ## inject the fault of each alert, and see it arrive (under an hour)
 	$(call on_containers,-m e2e $(ALERT_TESTS))
 
 test-lifecycle: export PGHA_TESTBED = pgha-test
@@ -246,7 +247,7 @@ reference: .venv/ready  ## write the pages of commands, settings, checks, alerts
 outputs: export PGHA_TESTBED = pgha-test
 outputs: export PGHA_WRITE = 1
 outputs: .venv/ready  ## run the commands of the task pages, and write their output into the pages
-	$(call on_containers,tests/e2e/test_outputs.py)
+	$(call on_containers,$(shell grep -rlE 'outputs[.](follow|write)' --include='test_*.py' tests/e2e))
 
 screenshots: .venv/ready  ## take the pictures of the live page, after `make demo`
 	$(BIN)/python -m tests.testbed.screenshots

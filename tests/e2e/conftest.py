@@ -5,7 +5,7 @@ from collections.abc import Generator, Iterator
 
 import pytest
 
-from tests.e2e.support import deadlines, states
+from tests.e2e.support import deadlines, sampling, states
 from tests.e2e.support import testbed as bed
 
 
@@ -14,6 +14,10 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if "e2e" in item.path.parts:
             item.add_marker(pytest.mark.e2e)
+
+
+def pytest_report_header() -> str:
+    return f"PGHA_SAMPLE={sampling.SEED} selects the same cases again"
 
 
 @pytest.hookimpl(wrapper=True)

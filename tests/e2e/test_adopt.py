@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.support import deadlines, states
+from tests.e2e.support import deadlines, outputs, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.adopting import (
     ADDRESS,
@@ -19,7 +19,9 @@ from tests.e2e.support.adopting import (
     make_home,
 )
 from tests.e2e.support.documentation import printed
+from tests.e2e.support.folder import Folder
 from tests.e2e.support.moving import APT, kill_after, pgha, writing
+from tests.e2e.support.sampling import sample
 
 pytestmark = pytest.mark.long
 
@@ -108,14 +110,14 @@ def test_a_standalone_server(home: Path) -> None:
     assert "lacks the locale en_US.UTF-8" in pgha(*describe, folder=home, status=1)
     install(dict.fromkeys(others, LOCALE))
     allow_small_disks(folder)
-    difference = pgha("adopt", "--preview", folder=folder)
+    difference = " ".join(outputs.follow(Folder(folder), "adopt", "adopt --preview").split())
     for text in ("shop-node2: becomes a new replica", "limits end: host shop shop", "no checksums"):
         assert text in difference
     assert "was not confirmed" in pgha("adopt", folder=folder, status=1)
 
     direct = client("node1", 5432)
     with writing(direct):
-        pgha(*ADOPT, folder=folder)
+        outputs.follow(Folder(folder), "adopt", "pgha adopt\n", "--confirm shop")
         direct.wait_for_write()
     print(f"the adoption stopped writes for {direct.longest_pause():.1f} s")
     assert bed.on("node1", STARTS) == "1"
@@ -130,7 +132,7 @@ def test_a_standalone_server(home: Path) -> None:
         pgha("switchover", "node1", folder=folder)
     last = client("node1", 5432)
     with writing(last):
-        pgha(*UNDO, folder=folder)
+        outputs.follow(Folder(folder), "adopt", "adopt --undo", "--confirm shop")
         last.wait_for_write()
     print(f"the undo stopped writes for {last.longest_pause():.1f} s")
     assert_nothing_is_lost("node1", direct, pooled, last)
@@ -145,8 +147,8 @@ def test_a_standalone_server(home: Path) -> None:
     assert_nothing_is_lost("node1", direct, pooled, last)
     install(dict.fromkeys(others, LOCALE))
 
-    with writing(last):  # a second time, which is killed in each phase
-        for phase in PHASES:
+    with writing(last):  # a second time, which is killed in some phases
+        for phase in sample(PHASES):
             kill_after(phase, *ADOPT, folder=folder)
         pgha(*ADOPT, folder=folder)
         last.wait_for_write()
@@ -258,12 +260,12 @@ def test_a_patroni_cluster_with_its_backup_host(home: Path) -> None:
     assert_is_a_cluster(folder)
 
     with writing(application):
-        for phase in UNDO_PHASES:
+        for phase in sample(UNDO_PHASES):
             kill_after(phase, *UNDO, folder=folder)
         pgha(*UNDO, folder=folder)
         application.wait_for_write()
         assert_is_as_before()
-        for phase in PHASES:
+        for phase in sample(PHASES, always=["restart the primary"]):
             kill_after(phase, *ADOPT, folder=folder)
         pgha(*ADOPT, folder=folder)
         application.wait_for_write()

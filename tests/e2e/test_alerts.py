@@ -21,10 +21,10 @@ from chaos.catalogue import FAULTS
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.prometheus import HOST, firing, query, sensitive_rules, wait_for
+from tests.e2e.support.sampling import one_of
 from tests.e2e.support.settings import PATRONICTL
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
-QUIET_MINUTES = 30
 PGBACKREST = "cd / && runuser -u postgres -- pgbackrest --stanza=pgha"
 BACKGROUND = "systemd-run --quiet --collect --unit"  # followed by the unit's name and its command
 WAL_300_MIB = (
@@ -54,14 +54,15 @@ def replicas() -> list[str]:
 
 
 def test_no_alert_fires_without_a_fault() -> None:
-    """Half an hour of an idle cluster, then a switchover and a rolling restart."""
+    """A switchover and a rolling restart. An alert that would fire later is pending at the end."""
     started = time.time()
-    time.sleep(QUIET_MINUTES * 60)
     assert bed.pyinfra("day2/switchover.py", "-y").code == 0
     for node in bed.NODES:
         bed.on(node, f"{PATRONICTL} restart --force pgha {node}")
         bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
-    time.sleep(60)  # longer than the `for` of the alerts about the primary
+    # The rules have seen the last restart when all metrics are newer by one of their intervals.
+    is_calm = f"min(timestamp(up)) > {time.time() + 15} unless on () ALERTS"
+    bed.wait_until("no pending alert", lambda: query(is_calm), deadlines.REJOIN)
     window = int(time.time() - started)
     assert query(f'count_over_time(ALERTS{{alertstate="firing"}}[{window}s])') == []
 
@@ -272,7 +273,12 @@ LASTING = {
 }
 
 
-@pytest.mark.parametrize("name", LASTING)
+FAULTS_BY_ALERT = [
+    [n for n in LASTING if LASTING[n] == each] for each in sorted({*LASTING.values()})
+]
+
+
+@pytest.mark.parametrize("name", [name for names in FAULTS_BY_ALERT for name in one_of(names)])
 def test_a_lasting_fault_is_reported(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     """With the deployed rules; prints after how many seconds the alert has arrived."""
     fault, alert = FAULTS[name], LASTING[name]

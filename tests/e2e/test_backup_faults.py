@@ -19,7 +19,7 @@ from tests.e2e.support.restores import writing
 
 pytestmark = pytest.mark.long
 FULL, DIFF = "pgbackrest-backup@full.service", "pgbackrest-backup@diff.service"
-OUTAGE_SECONDS = 600.0
+OUTAGE_SECONDS = 135.0  # longer than each timeout in pgBackRest's configuration
 REPOSITORY = "/data/pgbackrest"
 # Copying it takes half a minute on the smallest machine, long enough for a fault in between.
 BIG = "CREATE TABLE big AS SELECT g, md5(g::text) || md5((g + 1)::text) AS x FROM generate_series"

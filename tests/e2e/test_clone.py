@@ -16,6 +16,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import archive_wal, info
 from tests.e2e.support.databases import page
 from tests.e2e.support.restores import UNDO, fail_over, target_between_writes, writing
+from tests.e2e.support.sampling import sample
 from tests.testbed import control
 from tests.testbed.hosts import SUBNETS, Host, hosts, secrets_file, virtual_ip
 
@@ -23,7 +24,7 @@ pytestmark = pytest.mark.long
 
 # One database host is enough: test_restore.py covers the replicas.
 CLONE, NODES = "pgha-copy", 1
-ENVIRONMENT = {"PGHA_TESTBED": CLONE, "PGHA_NODES": str(NODES)}
+ENVIRONMENT = {"PGHA_TESTBED": CLONE, "PGHA_NODES": str(NODES), "PGHA_SHARED": "1"}
 HOSTS: dict[str, Host] = {host.name: host for host in hosts(CLONE, NODES)}
 # The repository host's address in the clone's network. Testbeds cannot reach each other otherwise.
 REPOSITORY = f"{SUBNETS[CLONE]}.90"
@@ -207,12 +208,13 @@ def test_a_killed_clone_run_can_be_continued_and_undone(cluster: None, clone: No
         connection.execute("CREATE TABLE before_it ()")
     options = (*clone_source(), "--data", "confirm=copy")
     arguments = ("day2/clone.py", "-y", "--data", "target=latest", *options)
-    for operation in (
+    operations = (
         "Restore a backup beside the data and recover it to the target",
         "Promote the restored database",
         "Move the old data aside and start the restored database",
         "Run stanza-upgrade",
-    ):
+    )
+    for operation in sample(operations, always=operations[2:3]):
         bed.kill_at(operation, command(*arguments), **ENVIRONMENT)
     run = pyinfra(*arguments)
     assert run.code == 0, run.stderr[-6000:]

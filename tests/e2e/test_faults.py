@@ -43,7 +43,7 @@ SEED = int(os.environ.get("PGHA_SEED", time.time()))
 RESULTS = STATE / "faults" / str(SEED)
 RECORDS = os.environ.get("PGHA_RECORDS")
 RANDOM_FAULTS = 8
-BASELINE_SECONDS = 120.0
+BASELINE_SECONDS = 120.0 / PARTS
 
 
 def selected_faults() -> list[Fault]:

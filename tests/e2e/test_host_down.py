@@ -1,4 +1,4 @@
-"""The cells of the matrix with a host down, on containers. tests/day2/test_matrix.py has all."""
+"""Each task with a host down that it would use. tests/day2/test_matrix.py has all combinations."""
 
 import re
 import shlex
@@ -13,6 +13,7 @@ from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import archive_wal
 from tests.e2e.support.moving import start_small_source
+from tests.e2e.support.sampling import one_of
 from tests.e2e.support.upgrading import pgha
 from tests.support.matrix import CONDITIONS, OWN_REFUSALS, USES, Condition
 
@@ -49,6 +50,7 @@ class Outage:
         """Return the command of the matrix for this cluster."""
         line = re.sub(r"postgresql://\S+", self.source, USES[task].line)
         line = line.replace("20260201T000000Z", self.stamp).replace("SELECT", "'TABLE pg_am'")
+        line = line.replace("2h app", "latest app -c 'TABLE orders'")
         return shlex.split(line.replace("@fake/node3", self.replica()))
 
     def replica(self) -> str:
@@ -56,7 +58,26 @@ class Outage:
         return next(n for n in others if bed.on(n, "ls /data/pgdata/standby.signal", check=False))
 
 
-@pytest.fixture(scope="module", params=[name for name, each in CONDITIONS.items() if each.down])
+def outages_of(name: str) -> list[str]:
+    """Prefer an outage in which the task has to do without a host, to one that stops it."""
+    task = TASKS[name.split()[0] if name in LAST else name]
+    if name == "failover":
+        return ["primary down"]
+    possible = [
+        outage
+        for outage, given in OUTAGES.items()
+        if given.groups.isdisjoint(task.needs) and task.obstacles(given.state) == NONE
+    ]
+    felt = [outage for outage in possible if OUTAGES[outage].groups & {*task.uses}]
+    return one_of(felt or possible or [*OUTAGES], name.split()[0])
+
+
+OUTAGES = {name: each for name, each in CONDITIONS.items() if each.down}
+ORDER = [*(name for name in TASKS if name not in LAST), *LAST]
+CELLS = [(outage, name) for outage in OUTAGES for name in ORDER if outage in outages_of(name)]
+
+
+@pytest.fixture(scope="module")
 def outage(request: pytest.FixtureRequest) -> Outage:
     states.enter(states.LOGICAL)
     primary, given = bed.primary(), CONDITIONS[request.param]
@@ -76,7 +97,7 @@ def outage(request: pytest.FixtureRequest) -> Outage:
     return Outage(request.param, given, host, source)
 
 
-@pytest.mark.parametrize("name", [*(name for name in TASKS if name not in LAST), *LAST])
+@pytest.mark.parametrize(("outage", "name"), CELLS, indirect=["outage"])
 def test_a_task_works_or_is_refused(outage: Outage, name: str) -> None:
     task, use, given = TASKS[name], USES[name], outage.given
     is_needed = not given.groups.isdisjoint(task.needs)

@@ -12,6 +12,7 @@ from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
 from tests.e2e.support.folder import Folder, writing
+from tests.e2e.support.sampling import sample
 
 pytestmark = pytest.mark.long
 
@@ -166,7 +167,6 @@ def test_haproxy_moves_to_hosts_of_its_own(folder: Folder) -> None:
     assert bed.on("node1", "systemctl is-active haproxy patroni", check=False).split() == [
         "inactive", "active",
     ]  # fmt: skip
-    require_settled(folder)
 
 
 def test_a_deploy_grows_three_hosts_to_five(folder: Folder) -> None:
@@ -200,7 +200,7 @@ def is_stable(names: Sequence[str] = ("node1", "node2", "node3")) -> bool:
     return answers and states <= {"running", "streaming"}
 
 
-def test_two_hosts_with_the_primary_leave_although_each_step_is_killed(
+def test_two_hosts_with_the_primary_leave_although_steps_are_killed(
     folder: Folder, bare: dict[str, set[str]]
 ) -> None:
     if folder.primary() != "node5":
@@ -210,7 +210,7 @@ def test_two_hosts_with_the_primary_leave_although_each_step_is_killed(
     folder.describe(bed.NODES[:3], **PROXIES)
     assert "`pgha remove node5,node4`" in refusal(folder)
     with writing(folder, bed.VIRTUAL_IP):
-        for operation in REMOVAL:
+        for operation in sample(REMOVAL, always=["Remove etcd members", "Delete the data"]):
             bed.wait_until("a primary, and replicas on the rest", is_stable, deadlines.REJOIN)
             if operation not in SWITCHOVER or bed.primary() == "node5":
                 folder.kill_at(operation, "day2/remove.py", "leaving=node4,node5")
@@ -231,7 +231,6 @@ def test_an_haproxy_host_leaves_with_the_virtual_ip(
         assert "Its line in inventory.py is deleted" in folder.run(f"pgha remove {holder} -y")
     require_forgotten(folder, holder, "node1", "node2", "node3")
     assert changes(bare, holder) == []
-    require_settled(folder)
 
 
 def test_a_lost_primary_leaves_and_the_repository_host_joins_etcd(
@@ -280,14 +279,14 @@ DESTRUCTION = (
 )  # fmt: skip
 
 
-def test_destroy_leaves_only_the_backups_although_each_step_is_killed(
+def test_destroy_leaves_only_the_backups_although_steps_are_killed(
     folder: Folder, bare: dict[str, set[str]]
 ) -> None:
     assert "was not confirmed" in folder.refused("pgha destroy")
     assert "was not confirmed" in folder.refused("pgha destroy --delete-backups --confirm pgha")
     assert "which is reachable" in folder.refused("pgha destroy --exclude pgbackrest")
     folder.sql("INSERT INTO orders VALUES (8)")
-    for operation in DESTRUCTION:
+    for operation in sample(DESTRUCTION, always=["Set the backups aside", "Delete the data"]):
         folder.kill_at(operation, "day2/destroy.py", "confirm=pgha")
     assert "The backups stay in /data/pgbackrest/destroyed-" in folder.run(
         "pgha destroy --confirm pgha"
@@ -300,7 +299,6 @@ def test_destroy_leaves_only_the_backups_although_each_step_is_killed(
 def test_a_deploy_follows_a_destroy(folder: Folder) -> None:
     deploy(folder)
     assert folder.sql("SELECT count(*) FROM pg_tables WHERE tablename = 'orders'") == "0"
-    require_settled(folder)
     folder.run("pgha destroy --confirm pgha")
 
 

@@ -1,4 +1,4 @@
-"""Prometheus on the repository host reads the metrics of all services, and sends alerts."""
+"""Prometheus on the repository host reads the metrics of all services."""
 
 import re
 import shutil
@@ -17,7 +17,7 @@ from pgha.metrics import PORTS, PROMETHEUS_PORT
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
-from tests.e2e.support.prometheus import HOST, PROMETHEUS, firing, query
+from tests.e2e.support.prometheus import HOST, PROMETHEUS, query
 from tests.support.clusters import cluster_with
 from tests.testbed.hosts import gateway
 
@@ -122,15 +122,6 @@ def test_another_prometheus_can_read_the_metrics(cluster: None) -> None:
                 assert answer.status == 200
     finally:
         shutil.rmtree(folder, ignore_errors=True)
-
-
-def test_the_alert_for_a_lost_host_arrives(cluster: None) -> None:
-    bed.docker("stop", bed.container("haproxy2"))
-    try:
-        bed.wait_until("an alert", lambda: "HostDown haproxy2" in firing(), deadlines.REJOIN)
-    finally:
-        bed.docker("start", bed.container("haproxy2"))
-    bed.wait_until("its end", lambda: "HostDown haproxy2" not in firing(), deadlines.REJOIN)
 
 
 def test_the_exporters_stop_with_the_monitoring(

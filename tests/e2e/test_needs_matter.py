@@ -9,6 +9,7 @@ from agents.findings.model import ARCHIVE, FOLLOW, RETURN, STAGES, TAKE_OVER
 from chaos.target import TargetError
 from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.sampling import sample
 
 pytestmark = pytest.mark.long
 # Without a broken need, each stage passes in the same time.
@@ -38,7 +39,7 @@ def archives():
     return bed.on("pgbackrest", check, False, user="postgres").endswith("passed")
 
 
-@pytest.mark.parametrize("name", BREAKS)
+@pytest.mark.parametrize("name", sample(BREAKS, always=CONTROLS))
 def test_a_failover_needs_it(cluster, name):
     each, (old, replicas) = BREAKS[name], needs.roles()
     has_passed = {

@@ -111,6 +111,30 @@ def test_switch_over_and_drill(reader):
     reader.follow("failover", "pgha drill patroni-killed", "--confirm shop")
 
 
+def test_replace_a_member_of_etcd(reader):
+    bed.on("node3", printed("etcd", "sudo rm -rf"))
+    reader.follow("etcd", "pgha deploy", "-y")
+    assert bed.on("node3", f"{bed.ETCDCTL} member list").count(" started") == 3
+
+
+def test_accept_a_loss(reader):
+    reader.wait_ready()
+    old = reader.primary()
+    replicas = [node for node in bed.NODES if node != old]
+    for node in replicas:
+        bed.on(node, "systemctl stop patroni")
+    bed.wait_until("no voters", lambda: not bed.sql(old, "SHOW synchronous_standby_names"))
+    bed.docker("kill", bed.container(old))
+    for node in replicas:
+        bed.on(node, "systemctl start patroni")
+    bed.wait_until("a refusal", lambda: "may be only on" in reader.shell("pgha status").stdout)
+    reader.follow("failover", "pgha failover\n", "--confirm shop")
+    assert "a loss of commits was accepted" in " ".join(reader.run("pgha why").split())
+    bed.up()
+    reader.wait_ready()
+    assert reader.primary() in replicas
+
+
 def test_import(reader):
     source = moving.start_small_source("pgbackrest")
     reader.examples["postgresql://admin@192.0.2.61/shop"] = source

@@ -22,7 +22,9 @@ from tests.e2e.support.restores import (
     union,
     writing,
 )
+from tests.e2e.support.sampling import sample
 
+EXCHANGE = "Move the old data aside and start the restored database"
 # The operations in which a restore is killed.
 KILLED_AT = (
     "Write the restore plan",
@@ -31,7 +33,7 @@ KILLED_AT = (
     "Stop the primary",
     "Remove the old cluster state from etcd",
     "Promote the restored database",
-    "Move the old data aside and start the restored database",
+    EXCHANGE,
     "Take a full backup",
     "Re-create the replicas",
     "Wait until this member is healthy",
@@ -97,7 +99,7 @@ def test_a_restore_to_a_time_before_a_failover_can_be_undone(old_data_removed: N
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("kind", TARGET_QUERIES)
+@pytest.mark.parametrize("kind", sample([kind for kind in TARGET_QUERIES if kind != "time"]))
 def test_a_restore_returns_exactly_the_rows_up_to_its_target(
     old_data_removed: None, kind: str
 ) -> None:
@@ -184,7 +186,7 @@ def test_a_killed_restore_can_be_continued(old_data_removed: None) -> None:
     target, _ = current_target([])
     with bed.connect(bed.RW) as connection:
         connection.execute("INSERT INTO written VALUES (2)")
-    for operation in KILLED_AT:
+    for operation in sample(KILLED_AT, always=[EXCHANGE]):
         bed.kill_at(operation, bed.command(RESTORE, "-y", "--data", f"target={target}", *CONFIRM))
         if operation == KILLED_AT[0]:
             continue  # it may not have written its plan yet

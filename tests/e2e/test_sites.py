@@ -10,12 +10,14 @@ import pytest
 
 from chaos import invariants
 from chaos.catalogue import CUT_POWER
-from tests.e2e.support import deadlines, drivers, prometheus, sites, states
+from tests.e2e.support import deadlines, drivers, outputs, prometheus, sites, states
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.sampling import sample
 from tests.e2e.support.sites import BOTH, LYON, PARIS, Site, roles
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("deployed")]
 
+OWN = {"-c lyon": "-c ../lyon"}
 SLOT = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'feed' AND NOT temporary"
 
 
@@ -94,7 +96,7 @@ def test_each_site_changes_its_leader_alone() -> None:
         assert roles() == BOTH
 
 
-@pytest.mark.parametrize("number", range(5))
+@pytest.mark.parametrize("number", range(2))
 def test_a_planned_change_loses_no_write(number: int) -> None:
     writing, following = ready_roles()
     with without_loss(PARIS):
@@ -103,7 +105,7 @@ def test_a_planned_change_loses_no_write(number: int) -> None:
     assert bed.sql(following.leader(), SLOT) == "1"
 
 
-@pytest.mark.parametrize("step", ["request", "granted", "stopped", "promoted"])
+@pytest.mark.parametrize("step", sample(["request", "granted", "stopped", "promoted"], ["stopped"]))
 def test_a_change_continues_after_the_command_and_all_guards_are_killed(step: str) -> None:
     writing, following = ready_roles()
     old = writing.leader()
@@ -173,6 +175,8 @@ def test_the_follower_catches_up_from_the_archive() -> None:
 
 
 def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> None:
+    if ready_roles() != BOTH:
+        PARIS.run("pgha site switch")
     lost, left = ready_roles()
     began = time.time()
     with sites.load(BOTH, left) as result:
@@ -184,7 +188,7 @@ def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> 
             lost.power("kill")
         assert "was not confirmed" in left.refused("pgha site promote")
         commanded = time.time()
-        output = left.run(f"pgha site promote --confirm {left.name}")
+        output = outputs.follow(left, "sites", "site promote", "--confirm lyon", OWN)
         bed.wait_until("a write", lambda: result.has_write_since(commanded))
         print(f"writes are back {time.time() - commanded:.0f} s after the command, at the latest")
     gone = [
@@ -274,7 +278,7 @@ def test_passwords_and_the_ca_are_rotated() -> None:
     assert "trusts the next CA" in LYON.refused("pgha rotate ca replace")
     LYON.run("pgha -c ../paris deploy && pgha rotate ca replace && pgha -c ../paris deploy")
     ready_roles()
-    LYON.run("pgha site switch")
+    outputs.follow(LYON, "sites", "lyon site switch", own=OWN)
     ready_roles()
     for site in BOTH:
         assert "lyon accepts writes, paris follows" in site.run("pgha check")

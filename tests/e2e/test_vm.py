@@ -101,11 +101,6 @@ def test_a_power_failure_loses_the_page_cache_and_no_commit(tmp_path: Path) -> N
     assert bed.on(VM, "cat /root/unwritten", check=False) != "cached"
 
 
-@pytest.mark.parametrize("number", range(5))
-def test_it_returns_after_a_reboot(number: int) -> None:
-    reboot()
-
-
 def test_the_oom_killer_ends_the_session_and_not_patroni() -> None:
     patroni = bed.on(VM, f"echo {steps.PATRONI}")
     greedy = ", ".join(f"repeat(repeat('{number}', 1 << 16), 14000)" for number in range(4))

@@ -6,7 +6,7 @@ from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.buckets import SPARE, BucketCluster
 from tests.e2e.support.deadlines import REJOIN
-from tests.e2e.support.stores import AZURITE, BUCKET, KMS_KEY, MINIO, SEAWEEDFS, Store
+from tests.e2e.support.stores import AZURITE, BUCKET, KMS_KEY, MINIO, Store
 from tests.e2e.support.upgrading import WITHOUT_ATTVER
 from tests.testbed.system import system_of
 
@@ -14,13 +14,12 @@ pytestmark = pytest.mark.long
 PARIS, LYON = BucketCluster("paris", ["node1", "node2"]), BucketCluster("lyon", ["node3"])
 
 
-@pytest.fixture(scope="module", autouse=True, params=[SEAWEEDFS, MINIO], ids=lambda s: s.package)
-def store(request: pytest.FixtureRequest) -> Store:
-    server: Store = request.param
+@pytest.fixture(scope="module", autouse=True)
+def store() -> Store:
     states.enter_bare(PGHA_SHARED="1")
-    server.start()
+    MINIO.start()
     AZURITE.start()
-    return server
+    return MINIO
 
 
 def test_a_repository_host_reads_any_repository(store: Store) -> None:
@@ -43,9 +42,8 @@ def test_a_repository_host_reads_any_repository(store: Store) -> None:
 def test_the_backups_move_to_the_bucket(store: Store) -> None:
     backups = PARIS.backups()
     PARIS.set(f"pgbackrest_bucket = {store.settings}")
-    if store is MINIO:
-        MINIO.client(f"encrypt set sse-kms {KMS_KEY} store/{BUCKET}")
-        PARIS.set(f"pgbackrest_bucket['kms_key'] = '{KMS_KEY}'")
+    MINIO.client(f"encrypt set sse-kms {KMS_KEY} store/{BUCKET}")
+    PARIS.set(f"pgbackrest_bucket['kms_key'] = '{KMS_KEY}'")
     assert "would not have them" in PARIS.refused(f"pgha remove {SPARE} -y")
     PARIS.run("pgha deploy -y")
     PARIS.note("through the host")

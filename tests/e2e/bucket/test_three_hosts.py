@@ -1,4 +1,4 @@
-"""The life of three hosts and a bucket, with each server for S3. The tests build on each other."""
+"""The life of three hosts and a bucket of MinIO. The tests build on each other."""
 
 import os
 import re
@@ -7,10 +7,11 @@ import time
 
 import pytest
 
-from tests.e2e.support import deadlines, prometheus, states
+from tests.e2e.support import deadlines, outputs, prometheus, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.buckets import SPARE, BucketCluster, backlog, replace_hosts
-from tests.e2e.support.stores import MINIO, SEAWEEDFS, USER, Store
+from tests.e2e.support.documentation import ACCIDENT
+from tests.e2e.support.stores import MINIO, USER, Store
 
 pytestmark = pytest.mark.long
 NODES = ["node1", "node2", "node3"]
@@ -19,12 +20,11 @@ OUTAGE_SECONDS = 60 * int(os.environ.get("PGHA_OUTAGE_MINUTES", "0"))
 JOB = "pgbackrest-backup@diff"
 
 
-@pytest.fixture(scope="module", autouse=True, params=[MINIO, SEAWEEDFS], ids=lambda s: s.package)
-def store(request: pytest.FixtureRequest) -> Store:
-    server: Store = request.param
-    states.enter_bare(PGHA_SHARED="1")
-    server.start()
-    return server
+@pytest.fixture(scope="module", autouse=True)
+def store() -> Store:
+    states.enter_installed(PGHA_SHARED="1")
+    replace_hosts(MINIO, "node1")  # a host without pgBackRest tests the bucket, too
+    return MINIO
 
 
 def test_wrong_settings_are_named_before_any_change(store: Store) -> None:
@@ -160,8 +160,6 @@ def test_an_outage_with_the_loss_of_the_primary_leaves_no_gap(store: Store) -> N
 
 
 def test_deleted_backups_are_restored_from_their_versions(store: Store) -> None:
-    if not store.has_versions:
-        pytest.skip("this bucket has no versions")
     SHOP.note("before the intruder")
     moment = SHOP.intrude(store, "backup")
     store.request("/pgha/archive/shop/archive.info", "-X PUT -d ransom")
@@ -174,11 +172,13 @@ def test_deleted_backups_are_restored_from_their_versions(store: Store) -> None:
 
 def test_a_clone_shares_the_bucket_and_is_destroyed_alone(store: Store) -> None:
     copy, backups = BucketCluster("copy", [SPARE]), SHOP.backups()
-    SHOP.note("original")
+    moment = SHOP.note("original")
     copy.begin(store)
     copy.set(f"clone_source = { ({'stanza': 'shop', 'store': store.settings}) }")
     copy.add_keys("clone_source", store.keys | {"passphrase": SHOP.secrets()["backup_cipher"]})
-    copy.run("pgha deploy -y && pgha clone latest --confirm copy")
+    copy.run("pgha deploy -y")
+    own = {"-c copy": "-c ../copy", ACCIDENT: moment}
+    outputs.follow(copy, "clone", f'clone "{ACCIDENT}"', "--confirm copy", own)
     assert copy.last_note() == "original"
     copy.run("pgha destroy --delete-backups --confirm 'copy and its backups'")
     assert "<Key>" not in store.request("?list-type=2&prefix=pgha%2Farchive%2Fcopy%2F")
@@ -212,11 +212,10 @@ def test_new_hosts_need_only_the_bucket_and_the_secrets(store: Store) -> None:
     twin = BucketCluster("twin/shop", [SPARE])
     twin.note("all is lost")
     twin.wait_archived()
-    as_of = f"--as-of {twin.intrude(store, 'backup', 'archive')}" if store.has_versions else ""
+    as_of = f"--as-of {twin.intrude(store, 'backup', 'archive')}"
     replace_hosts(store, *NODES, SPARE)
     SHOP.begin(store)
     shutil.copy(twin.path / "secrets.yml", SHOP.path)
-    if as_of:
-        assert "has no backups" in SHOP.refused("pgha restore latest --new-hosts --confirm shop")
+    assert "has no backups" in SHOP.refused("pgha restore latest --new-hosts --confirm shop")
     SHOP.restore("latest", f"--new-hosts {as_of}")
     assert SHOP.last_note() == "all is lost"

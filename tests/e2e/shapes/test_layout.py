@@ -12,7 +12,7 @@ import psycopg
 import pytest
 import yaml
 
-from tests.e2e.support import deadlines, states
+from tests.e2e.support import deadlines, outputs, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import Folder, writing
 from tests.support.company import NAME, Company
@@ -113,6 +113,9 @@ def test_the_first_deploy_warns_of_a_zone_and_sizes_the_small_replica(folder: Fo
     folder.describe(bed.NODES, "_nodes[:3]", haproxy=PROXY, pgbackrest=PROXY)
     folder.inventory.write_text(folder.inventory.read_text() + PURPOSES)
     assert "the loss of zone b can cost acknowledged commits" in folder.run("pgha deploy -y")
+    assert "Delayed" in outputs.follow(
+        folder, "layout", "pgha status", own={"Cluster shop": "Cluster pgha"}
+    )
     workers = "SHOW max_parallel_workers"
     assert bed.sql("node4", workers) == "1" != bed.sql("node1", workers)
     assert "never promoted" in folder.refused("pgha switchover node4 -y")

@@ -23,7 +23,7 @@ def paragraph_with(page: str, text: str) -> str:
     return next(
         paragraph
         for paragraph in content.split("\n\n")
-        if text in paragraph and (paragraph.startswith("    ") or "```" in paragraph)
+        if text in f"{paragraph}\n" and (paragraph.startswith("    ") or "```" in paragraph)
     )
 
 

@@ -1,11 +1,21 @@
 """Write what the manual's commands print into its pages, with the names of the examples."""
 
+import os
 import re
-from datetime import datetime, timedelta
+import time
+from datetime import UTC, datetime, timedelta
 from textwrap import indent
 
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.documentation import OUTPUT, OUTPUT_MARK, paragraph_with
+from tests.e2e.support.documentation import (
+    ACCIDENT,
+    OUTPUT,
+    OUTPUT_MARK,
+    adapted,
+    paragraph_with,
+    printed,
+)
+from tests.e2e.support.folder import Folder
 from tests.testbed.hosts import SUBNETS
 
 MOST_LINES, WIDTH, GAP = 36, 130, "  …"
@@ -17,6 +27,27 @@ TIMES = {
     **{rf"20\d{{6}}{each}\d{{6}}": f"%Y%m%d{each}%H%M%S" for each in "-_T"},
     r"(?<!\d )(?<![\d:])\d\d:\d\d:\d\d": "%H:%M:%S",
 }
+
+
+def follow(
+    folder: Folder, page: str, text: str, answer: str = "", own: dict[str, str] | None = None
+) -> str:
+    """Run a command of a page. With `make outputs`, write its output there.
+
+    + answer: the options that answer its questions
+    + own: what this test has instead of the names in the examples
+    """
+    command, began, own = printed(page, text).strip(), time.monotonic(), own or {}
+    for example, actual in own.items():
+        command = command.replace(example, actual)
+    output = folder.run(adapted(f"{command} {answer}"))
+    if os.environ.get("PGHA_WRITE"):
+        names = {actual: example for example, actual in own.items() if example != ACCIDENT}
+        names |= {f"{folder.path}/state": "~/.local/state", str(folder.path.parent): "~"}
+        now = datetime.fromisoformat(own[ACCIDENT]) if ACCIDENT in own else datetime.now(UTC)
+        shift = datetime.fromisoformat(ACCIDENT) - now.replace(microsecond=0)
+        write(page, text, as_example(output, shift, names), time.monotonic() - began)
+    return output
 
 
 def as_example(output: str, shift: timedelta, names: dict[str, str]) -> str:

@@ -40,12 +40,14 @@ def firing() -> set[str]:
 
 @contextmanager
 def sensitive_rules(**changes: tuple[str, str]) -> Iterator[None]:
-    """Remove `for` from all rules, and look at minutes instead of hours.
+    """Remove `for` from all rules, evaluate them often, and look at minutes instead of hours.
 
     + changes: by alert, a part of its expression and what replaces it
     """
     original = bed.on(HOST, f"cat {RULES}")
     document = yaml.safe_load(original)
+    for group in document["groups"]:
+        group["interval"] = "2s"
     for rule in (rule for group in document["groups"] for rule in group["rules"]):
         rule["for"] = "0s"
         old, new = changes.pop(rule["alert"], ("", ""))

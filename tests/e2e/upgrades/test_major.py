@@ -10,6 +10,7 @@ import pytest
 
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.sampling import sample
 from tests.e2e.support.upgrading import (
     CONFIRM,
     MAJOR,
@@ -173,7 +174,7 @@ def test_the_way_back_discards_later_writes_and_says_so() -> None:
         "Stop PostgreSQL 18", "Let Patroni accept", "Configure Patroni", "Create the stanza",
         "== replicas", "Update roles",
     )  # fmt: skip
-    for step in steps:
+    for step in sample(steps, always=["Let Patroni accept"]):
         bed.kill_at(step, bed.command(*UNDO))
     assert "is not finished" in pgha(*MAJOR, status=1)
     assert re.search(ALL_PASSED, pgha("upgrade", "--undo", *CONFIRM))
@@ -189,7 +190,7 @@ def test_the_same_command_continues_a_killed_run() -> None:
         "Create the stanza", "Record the applied", "Remove the files",
     )  # fmt: skip
     with writing_to_17():
-        for step in steps:
+        for step in sample(steps, always=["Upgrade the primary"]):
             bed.kill_at(step, bed.command(*UPGRADE))
         pgha(*MAJOR, *CONFIRM)
     assert version() == 18

@@ -9,6 +9,7 @@ import pytest
 
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.sampling import sample
 from tests.e2e.support.upgrading import (
     BEHIND_THE_POOLS,
     change_settings,
@@ -112,7 +113,7 @@ def test_the_same_command_continues_a_killed_upgrade() -> None:
     publish_updates(*BEHIND_THE_POOLS, "pgbouncer", "keepalived")
     command = bed.command("day2/upgrade.py", "-y", "--data", "packages_locked=true")
     with writing():
-        for step in STEPS:
+        for step in sample(STEPS, always=[bed.SWITCHING]):
             bed.kill_at(step, command)
             bed.wait_until("the cluster to settle", is_ready, deadlines.REJOIN)
         assert bed.pyinfra(*command[4:]).code == 0

@@ -5,7 +5,7 @@ import re
 import pytest
 import yaml
 
-from tests.e2e.support import deadlines, states
+from tests.e2e.support import deadlines, outputs, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
 from tests.e2e.support.folder import Folder, writing
@@ -14,6 +14,7 @@ from tests.e2e.support.subscriber import START, on_subscriber, received
 pytestmark = pytest.mark.long
 PROXY = bed.HOSTS["haproxy"].address
 SETTINGS = """
+cluster_name = "shop"
 postgresql_version = 18
 postgresql_parameters |= {"wal_level": "logical"}
 postgresql_roles = {"app": {}, "cdc": {"replication": True}}
@@ -24,7 +25,7 @@ postgresql_databases = {"app": {"schemas": {"public": {"read": ["cdc"]}}, "slots
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Folder:
     states.enter_bare(PGHA_BASE="forky-pg19")
-    cluster = Folder(tmp_path_factory.mktemp("clusters") / "pgha")
+    cluster = Folder(tmp_path_factory.mktemp("clusters") / "shop")
     cluster.create(SETTINGS)
     cluster.describe(bed.NODES, haproxy="haproxy", pgbackrest="pgbackrest")
     cluster.run("pgha deploy")
@@ -61,15 +62,15 @@ def test_minor_releases_and_a_reboot(folder: Folder) -> None:
 
 def test_a_subscriber_misses_nothing_in_a_major_upgrade(folder: Folder) -> None:
     subscribe(folder)
-    output = follow(folder, "pgha upgrade --major 19 --test")
+    output = outputs.follow(folder, "upgrades", "--major 19 --test")
     assert re.search(r"from PostgreSQL 18\.\d+ to 19.*: passed", output)
     with writing(folder, PROXY) as writes:
-        output = follow(folder, "pgha upgrade --major 19", "--confirm pgha")
+        output = outputs.follow(folder, "upgrades", "--major 19\n", "--confirm shop")
         assert "not in the settings" not in output
         assert re.search(r"firewall +ok", output)
         with (folder.path / "group_data" / "all.py").open("a") as settings:
             settings.write(printed("upgrades", "postgresql_version = 19"))
-        follow(folder, "pgha upgrade --keep", "-y")
+        outputs.follow(folder, "upgrades", "--keep", "-y")
         folder.run("pgha switchover")
     assert writes.errors == []
     assert folder.sql("SHOW server_version_num").startswith("19")
