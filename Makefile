@@ -84,7 +84,7 @@ endef
 BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,accidents backup backup_access backup_tls backup_faults \
     clone lost put_back repositories restore restore_subscriber restore_table restore_test)
 MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
-ALERT_TESTS := tests/e2e/test_monitoring.py tests/e2e/test_alerts.py tests/e2e/test_applications.py tests/e2e/test_damage.py
+ALERT_TESTS := $(patsubst %,tests/e2e/test_%.py,monitoring alerts lasting_faults applications damage)
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
 SITE_TESTS := tests/e2e/test_sites.py
 

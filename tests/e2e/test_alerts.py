@@ -9,7 +9,6 @@ ClockWrong and OutOfMemory.
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from random import Random
 from threading import Thread
 from typing import Any
 
@@ -17,11 +16,9 @@ import psycopg
 import pytest
 
 from chaos import disks
-from chaos.catalogue import FAULTS
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.prometheus import HOST, firing, query, sensitive_rules, wait_for
-from tests.e2e.support.sampling import one_of
+from tests.e2e.support.prometheus import HOST, query, sensitive_rules, wait_for
 from tests.e2e.support.settings import PATRONICTL
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
@@ -250,51 +247,3 @@ def test_alerts_about_backups() -> None:
         wait_for(
             f"ArchivingFails {primary}", "BackupCheckFails", "BackupTooOld", "BackupCheckOverdue"
         )
-
-
-# The alert that reports each fault of docs/figures/failovers.md, if the fault lasts.
-LASTING = {
-    "patroni-stays-frozen": "ServiceDown",
-    "primary-killed": "HostDown",
-    "primary-and-etcd-leader-killed": "HostDown",
-    "primary-paused": "HostDown",
-    "primary-shut-down": "HostDown",
-    "primary-isolated": "HostDown",
-    "primary-receives-nothing": "HostDown",
-    "replica-killed": "HostDown",
-    "replica-isolated": "HostDown",
-    "etcd-member-isolated": "ServiceDown",
-    "etcd-member-lost": "ServiceDown",
-    "etcd-lost": "FailsafeMode",
-    "etcd-and-a-replica-lost": "NoPrimary",
-    "two-hosts-killed": "NoPrimary",
-    "haproxy-host-killed": "HostDown",
-    "wal-disk-full": "ReplicaNotStreaming",  # the small disk is a tmpfs, without DiskAlmostFull
-}
-
-
-FAULTS_BY_ALERT = [
-    [n for n in LASTING if LASTING[n] == each] for each in sorted({*LASTING.values()})
-]
-
-
-@pytest.mark.parametrize("name", [name for names in FAULTS_BY_ALERT for name in one_of(names)])
-def test_a_lasting_fault_is_reported(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """With the deployed rules; prints after how many seconds the alert has arrived."""
-    fault, alert = FAULTS[name], LASTING[name]
-    hosts = fault.choose(bed.TARGET, Random(name))
-    fault.prepare(bed.TARGET, hosts)
-    bed.wait_until(f"the end of {alert}", lambda: alert not in firing(), deadlines.ALERT)
-    started = time.monotonic()
-    try:
-        fault.inject(bed.TARGET, hosts)
-        if name == "etcd-member-lost":  # a timer would end it after a minute
-            bed.on(hosts[0], "systemctl stop pgha-drill.timer")
-        wait_for(alert)
-        with capsys.disabled():
-            print(f"\n{name}: {alert} after {time.monotonic() - started:.0f} s")
-    finally:
-        fault.recover(bed.TARGET, hosts)
-    bed.wait_until("a healthy cluster", bed.healthy, deadlines.REJOIN)
-    fault.clean_up(bed.TARGET, hosts)
-    bed.wait_until(f"the end of {alert}", lambda: alert not in firing(), deadlines.REJOIN)
