@@ -49,7 +49,9 @@ def data(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def push(data: Path, refused: str, wal: str = f"pg_wal/{READY[0]}") -> tuple[int, list[str]]:
+def push(
+    data: Path, refused: str, wal: str = f"pg_wal/{READY[0]}", site_slot: str = ""
+) -> tuple[int, list[str]]:
     """Return the exit status and pgBackRest's calls, sorted by repository."""
     (data / "refused").write_text(refused or "none")
     configs = [f"/etc/push-{number}.conf" for number in (1, 2, 3)]
@@ -57,7 +59,7 @@ def push(data: Path, refused: str, wal: str = f"pg_wal/{READY[0]}") -> tuple[int
         "pgbackrest/pgha-pgbackrest-push.j2",
         stanza="pgha",
         configs=configs,
-        site_slot="",
+        site_slot=site_slot,
         claim="",
         controldata="pg_controldata",
         socket_dir=data,
@@ -192,3 +194,27 @@ def test_only_wal_past_the_end_of_its_timeline_is_skipped(
         file.truncate(16 << 20)
     (data / "error").write_text(error)
     assert push(data, "^1", f"pg_wal/{segment}")[0] == status
+
+
+@pytest.mark.parametrize(
+    ("earlier", "status", "is_pushed"),
+    [
+        ("000000020000000000000003", "", True),
+        ("000000020000000000000003", ".done", False),
+        ("000000020000000000000003", ".ready", False),
+        ("000000010000000000000009", "", False),  # may be a recycled file without WAL
+    ],
+)
+def test_a_following_site_pushes_a_segment_that_postgresql_has_not_marked(
+    data: Path, earlier: str, status: str, is_pushed: bool
+) -> None:
+    wal, later = (f"pg_wal/00000002000000000000000{number}" for number in (4, 5))
+    for name in (f"pg_wal/{earlier}", wal, later, "standby.signal", "pgha-archive-leads"):
+        (data / name).touch()
+    if status:
+        (data / f"pg_wal/archive_status/{earlier}{status}").touch()
+    subprocess.run(["touch", "-d", "yesterday", data / "postmaster.opts"], check=True)
+    (data / "postgresql.conf").write_text("primary_slot_name = 'far'")
+    code, calls = push(data, earlier, wal, "far")
+    first = [f"1 --no-archive-async pg_wal/{earlier}"] if is_pushed else []
+    assert (code, [call for call in calls if call[0] == "1"]) == (0, [*first, f"1 {wal}"])
