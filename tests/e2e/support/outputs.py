@@ -20,7 +20,10 @@ from tests.testbed.hosts import SUBNETS
 
 MOST_LINES, WIDTH, GAP = 36, 130, "  …"
 # Most commands print these lines, which the output of `pgha status` shows once.
-REPEATED = r"Connect to|  (postgresql://|password  |sslrootcert ).*|Last backup: .*|  \w+ +\d s"
+REPEATED = (
+    r"Connect to|  (postgresql://|password  |sslrootcert |other hosts |live page ).*"
+    r"|Last backup: .*|  \w+ +\d s"
+)
 TIMES = {
     r"20\d\d-\d\d-\d\d \d\d:\d\d:\d\d": "%Y-%m-%d %H:%M:%S",
     r"20\d\d-\d\d-\d\d \d\d:\d\d(?!:)": "%Y-%m-%d %H:%M",
