@@ -211,3 +211,15 @@ def test_logs_lead_from_a_query_to_its_client(cluster: None) -> None:
         seen = re.search(r" app@app report ([\d.]+)\((\d+)\) ERROR: ", line)
         assert seen, line
         assert f":{port} [" in logged("haproxy", "haproxy", f"as {seen[1]}:{seen[2]}")
+
+
+def test_waiting_pools_reach_a_new_primary_that_is_still_listed_as_a_replica(cluster: None) -> None:
+    """The quick check sends them to a member's listener before the slow one sees its promotion."""
+    replica = next(node for node in bed.NODES if node != bed.primary())
+    bed.wait_until("its state", lambda: "NOLB" in bed.server_state("haproxy", "rw", replica))
+    request_tls = f"""import socket
+client = socket.socket(socket.AF_UNIX)
+client.connect(b"\\0pgha-{replica}".ljust(108, b"\\0"))
+client.sendall(bytes.fromhex("0000000804d2162f"))
+print(client.recv(1).decode())"""
+    assert bed.on("haproxy", "python3", stdin=request_tls) == "S"

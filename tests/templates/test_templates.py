@@ -544,6 +544,7 @@ def test_connections_of_pgbouncer_wait_for_a_primary() -> None:
         "bind abns@pgha-node1",
         "timeout connect 2200ms",
         "retries 0",
+        "use-server node1 if TRUE",
         "server node1 10.0.0.11:5432 track rw/node1 on-marked-down shutdown-sessions",
     ]
     files = harness.run(pgbouncer.configure, case).files
