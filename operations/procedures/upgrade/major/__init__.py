@@ -17,7 +17,7 @@ from operations import (
     run,
     status,
 )
-from operations.patroni import dynamic_config, failover_slots
+from operations.patroni import dynamic_config, early_failover, failover_slots
 from operations.pgbackrest import place
 from operations.postgresql import databases
 from operations.procedures.restore import recover
@@ -149,6 +149,7 @@ def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
 def _configure_member(node: Node, secrets: Secrets) -> None:
     """Write the files that depend on the version, and start Patroni."""
     pgbackrest.hosts.configure_database_host(node=node, secrets=secrets)
+    early_failover.install(node=node, secrets=secrets)
     patroni.members.configure(node=node, secrets=secrets)
     selinux.label(node.platform, {node.cluster.postgresql.data_dir: selinux.DATABASE})
     failover_slots.configure(node=node)
