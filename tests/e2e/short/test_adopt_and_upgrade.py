@@ -63,3 +63,4 @@ def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
     for node in bed.NODES:
         assert bed.sql(node, "SHOW server_version_num").startswith(str(version))
         assert_nothing_is_lost(node, pooled)
+    assert "matches its settings" in pgha("drift", folder=folder)

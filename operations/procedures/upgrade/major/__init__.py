@@ -16,6 +16,7 @@ from operations import (
     record,
     run,
     status,
+    unfreeze,
 )
 from operations.patroni import dynamic_config, early_failover, failover_slots
 from operations.pgbackrest import place
@@ -173,6 +174,7 @@ def _apply_settings(node: Node, secrets: Secrets, first: str, is_running: bool) 
     wait_for_all()
     if node.is_haproxy:
         pgbouncer.configure(node=node)
+        unfreeze.configure(node=node)
         haproxy.check_writes(node=node, secrets=secrets)
     wait_for_all()
     applied, wanted = record.applied[node.name], settings(node.cluster)
