@@ -27,6 +27,7 @@ REPEATED = (
 TIMES = {
     r"20\d\d-\d\d-\d\d \d\d:\d\d:\d\d": "%Y-%m-%d %H:%M:%S",
     r"20\d\d-\d\d-\d\d \d\d:\d\d(?!:)": "%Y-%m-%d %H:%M",
+    r"20\d\d-\d\d-\d\d(?! \d\d:)": "%Y-%m-%d",
     **{rf"20\d{{6}}{each}\d{{6}}": f"%Y%m%d{each}%H%M%S" for each in "-_T"},
     r"(?<!\d )(?<![\d:])\d\d:\d\d:\d\d": "%H:%M:%S",
 }
