@@ -218,3 +218,12 @@ def test_a_following_site_pushes_a_segment_that_postgresql_has_not_marked(
     code, calls = push(data, earlier, wal, "far")
     first = [f"1 --no-archive-async pg_wal/{earlier}"] if is_pushed else []
     assert (code, [call for call in calls if call[0] == "1"]) == (0, [*first, f"1 {wal}"])
+
+
+def test_a_following_site_pushes_several_unmarked_segments_in_a_row(data: Path) -> None:
+    *earlier, wal = (f"pg_wal/00000002000000000000000{number}" for number in (2, 3, 4))
+    for name in (*earlier, wal, "standby.signal"):
+        (data / name).touch()
+    (data / "postgresql.conf").write_text("primary_slot_name = 'far'")
+    _, calls = push(data, "", wal, "far")
+    assert {f"1 --no-archive-async {name}" for name in earlier} <= {*calls}
