@@ -43,7 +43,7 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
     followers = [name for name in healthy if can(name, *_replica_stages(name, primary.name))]
     problems, hint = describe(needs)
     if healthy == [primary.name]:
-        problems.append(f"the loss of {primary.name} would also lose its newest commits")
+        problems.append(f"no replica can confirm the commits of {primary.name}")
     if not candidates:
         return Verdict("failed", "not ready, no member could take over", problems, hint)
     takes_over = f"{' or '.join(candidates)} would take over"
