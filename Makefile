@@ -111,7 +111,7 @@ test-bucket: .venv/ready  ## back up to MinIO, SeaweedFS and Azurite (needs micr
 	$(call on_containers,--exitfirst -rP tests/e2e/bucket)
 
 test-alerts: export PGHA_TESTBED = pgha-test
-test-alerts: .venv/ready  ## inject the fault of each alert, and see it arrive (under an hour)
+test-alerts: .venv/ready  ## inject the fault of each alert, and see it arrive (about an hour)
 	$(call on_containers,-m e2e $(ALERT_TESTS))
 
 test-lifecycle: export PGHA_TESTBED = pgha-test
@@ -246,7 +246,7 @@ reference: .venv/ready  ## write the pages of commands, settings, checks, alerts
 
 outputs: export PGHA_TESTBED = pgha-test
 outputs: export PGHA_WRITE = 1
-outputs: .venv/ready  ## run the commands of the task pages, and write their output into the pages
+outputs: .venv/ready  ## run the commands of the task pages, and write their output into the pages (hours)
 	$(call on_containers,$(shell grep -rlE 'outputs[.](follow|write)' --include='test_*.py' tests/e2e))
 
 screenshots: .venv/ready  ## take the pictures of the live page, after `make demo`

@@ -93,7 +93,8 @@ def backup(
     problems += _unit_problems(units, causes or {})
     hint = (
         f"{_where(cluster)}, look at `pgbackrest info`, `systemctl list-timers` and `journalctl"
-        " -u 'pgbackrest-backup*' -u 'pgha-check@*'`. `systemctl start` repeats a failed unit."
+        " -u 'pgbackrest-backup*' -u 'pgha-check@*'`."
+        " To retry a failed unit, run `systemctl start` on it."
     )
     return result("; ".join(evidence), problems, hint)
 

@@ -45,7 +45,7 @@ def consequences(node: Node, candidate: str | None) -> list[str]:
     ]
     if down:
         lines.append(f"Commits that are only on {' or '.join(down)} will be lost permanently.")
-        lines.append("If such a host returns, copy its data before its Patroni discards them.")
+        lines.append("If a lost host returns, copy its data directory before Patroni rewinds it.")
     return lines
 
 
