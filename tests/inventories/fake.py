@@ -172,11 +172,11 @@ _SITUATIONS = {
         f"{_os_release}\npgha_sudo=yes\npgha_clock={int(_time.time()) + 3 * 3600}",
     ),
     "no_nesting": ("haproxy", "readlink -m", "mounts\nend"),
-    "conflict": ("haproxy", "apt-get $options -s", "removed ntp"),
-    "old_library": ("haproxy", "apt-get $options -s", "upgraded libpq5"),
+    "conflict": ("haproxy", "--print-uris", "removed ntp"),
+    "old_library": ("haproxy", "--print-uris", "upgraded libpq5"),
     "newer_lists": (
         "haproxy",
-        {"apt-get $options -qq": "added haproxy", "apt-get $options -s": "upgraded libpq5"},
+        {"apt-get $options -qq": "added haproxy", "--print-uris": "upgraded libpq5"},
         "",
     ),
     "overloaded": (
