@@ -14,8 +14,8 @@ BLOCKED_BY = {
 }  # fmt: skip
 # Each migration changes a row in its own table of versions, which no application waits for.
 MANY_ROWS = 1000
-# These fire no event trigger, and can end before the next sample.
-SILENT_TAGS = ("LOCK TABLE", "TRUNCATE TABLE")
+# These can end before the next sample, and fire no event trigger; REINDEX does since version 17.
+SILENT_TAGS = ("LOCK TABLE", "TRUNCATE TABLE", "CLUSTER", "REINDEX")
 BEGIN = re.compile(r"(?:statement|execute [^:]*): (.*)", re.DOTALL)
 TEXT_LENGTH = 1000
 
@@ -94,7 +94,7 @@ class _Reader:
             self._begin(pid, match[1], now)
         elif re.fullmatch(r"duration: \S+ ms", message) and pid in self.began:
             del self.began[pid]
-            if entry.get("ps") in SILENT_TAGS:
+            if entry.get("ps") in SILENT_TAGS and not self.last[pid].blocks:
                 self.silent[pid] = self.last[pid]
         elif (match := re.match(r"temporary file: .*size (\d+)", message)) and pid in self.last:
             self.last[pid].disk_bytes += int(match[1])

@@ -16,7 +16,8 @@ from pgha.procedures.migration.report import Report, parse_limit
 from tests.support.local_postgres import needs_postgres, running_server
 
 TABLES = """CREATE TABLE orders AS SELECT generate_series(1, 50000) AS id, NULL::int AS total;
-CREATE INDEX by_id ON orders (id); CREATE TABLE versions AS SELECT 1 AS id"""
+CREATE INDEX by_id ON orders (id); CREATE TABLE versions AS SELECT 1 AS id;
+CREATE INDEX tiny ON versions (id)"""
 LOGGING = "-c logging_collector=on -c log_destination=jsonlog -c log_filename=copy"
 LONG = "BEGIN; {}; SELECT pg_sleep(1.5); COMMIT;"
 
@@ -51,6 +52,8 @@ def tried(sql):
     [
         (LONG.format("ALTER TABLE orders ALTER id TYPE bigint"), "orders would", "rewrites orders"),
         (LONG.format("REINDEX INDEX by_id"), "orders would", "until its transaction ends"),
+        (LONG.format("REINDEX INDEX tiny"), "versions would", "until its transaction ends"),
+        (LONG.format("CLUSTER versions USING tiny"), "versions", "until its transaction ends"),
         (LONG.format("CREATE INDEX ON orders (id)"), "writes to orders", "blocks writes of orders"),
         (LONG.format("UPDATE orders SET total = 1"), "changed rows of orders", "MB of WAL"),
         (LONG.format("UPDATE versions SET id = 2; CREATE TABLE new ()"), "no table", "pg_sleep"),
