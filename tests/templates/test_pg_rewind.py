@@ -12,7 +12,7 @@ from tests.support.local_postgres import Server, needs_postgres, running_server
 pytestmark = needs_postgres
 
 
-@pytest.mark.parametrize("commits", [0, 3])
+@pytest.mark.parametrize("commits", [0, 1, 3])
 def test_a_rewind_logs_the_commits_that_it_discards_and_the_primary_writes_afterwards(commits):
     with running_server() as old:
         new = Server(old.home / "new")
@@ -35,7 +35,7 @@ def test_a_rewind_logs_the_commits_that_it_discards_and_the_primary_writes_after
             (old.data / "standby.signal").touch()
             old.run("pg_ctl", "start", "-D", old.data, "-l", old.home / "log", "-o", options)
     events = parse("node1", [f"1.0 pgha-rewind[7]: {logged}"])
-    assert [event.values[0][:9] for event in events] == (["3 commits"] if commits else [])
+    assert [int(event.values[0].split()[0]) for event in events] == ([commits] if commits else [])
     assert commits or logged == "pg_rewind has discarded no commit"
 
 

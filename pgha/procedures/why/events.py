@@ -101,7 +101,7 @@ class Kind(Enum):
     REWOUND = "patroni", "pg_rewind exit code=0", "pg_rewind has removed the WAL that diverged"
     DISCARDED = (
         "rewind", r"pg_rewind has discarded (\d+ commits, made from [\d :-]+ to [\d :-]+ UTC|an"
-        " unknown number of commits)", "")
+        r" unknown number of commits|1 commit, made at [\d :-]+ UTC)", "")
     REWIND_FAILS = "patroni", "Failed to rewind", "pg_rewind fails"
 
     DISK_FULL = (

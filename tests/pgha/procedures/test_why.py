@@ -137,9 +137,12 @@ def later(incident: Incident, host: str, message: str) -> Incident:
     return replace(incident, events=[*incident.events, *added])
 
 
-def test_each_rewind_that_discarded_commits_is_reported() -> None:
+@pytest.mark.parametrize(
+    "made", ["2 commits, made from 2026-03-01 03:12:00 to", "1 commit, made at"]
+)
+def test_each_rewind_that_discarded_commits_is_reported(made: str) -> None:
     incident = recorded("primary-killed")
-    commits = "2 commits, made from 2026-03-01 03:12:00 to 2026-03-01 03:12:01 UTC"
+    commits = f"{made} 2026-03-01 03:12:01 UTC"
     message = f"pgha-rewind[7]: pg_rewind has discarded {commits}"
     of_old = report(later(incident, incident.old, message))
     assert f"pg_rewind on {incident.old} has discarded {commits}." in of_old
