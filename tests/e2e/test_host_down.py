@@ -97,7 +97,7 @@ def outage(request: pytest.FixtureRequest) -> Outage:
     return Outage(request.param, given, host, source)
 
 
-@pytest.mark.parametrize(("outage", "name"), CELLS, indirect=["outage"])
+@pytest.mark.parametrize(("outage", "name"), CELLS, indirect=["outage"], scope="module")
 def test_a_task_works_or_is_refused(outage: Outage, name: str) -> None:
     task, use, given = TASKS[name], USES[name], outage.given
     is_needed = not given.groups.isdisjoint(task.needs)
