@@ -86,7 +86,6 @@ BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,accidents backup backup_access 
 MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
 ALERT_TESTS := $(patsubst %,tests/e2e/test_%.py,monitoring alerts lasting_faults applications damage)
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
-SITE_TESTS := tests/e2e/test_sites.py
 
 short: export PGHA_TESTBED = pgha-test
 short: .venv/ready  ## deploy containers, and take one short way through every procedure
@@ -98,7 +97,7 @@ e2e: .venv/ready  ## run the quick tests of each component in containers
 
 test-long: export PGHA_TESTBED = pgha-test
 test-long: .venv/ready  ## run the slower tests: changed settings, CA rotation, databases, drivers
-	$(call on_containers,-m "e2e and long" $(filter-out $(BACKUP_TESTS) $(ALERT_TESTS) $(LIFECYCLE_TESTS) $(SITE_TESTS) $(MOVE_TESTS),\
+	$(call on_containers,-m "e2e and long" $(filter-out $(BACKUP_TESTS) $(ALERT_TESTS) $(LIFECYCLE_TESTS) $(MOVE_TESTS),\
 	    $(wildcard tests/e2e/test_*.py)))
 
 test-backup: export PGHA_TESTBED = pgha-test
@@ -120,7 +119,7 @@ test-lifecycle: .venv/ready  ## grow a cluster from one host to five, shrink it 
 
 test-sites: export PGHA_TESTBED = pgha-test
 test-sites: .venv/ready  ## add a second site, change between both, and lose one (over an hour)
-	$(call on_containers,--exitfirst -rP $(SITE_TESTS))
+	$(call on_containers,--exitfirst -rP tests/e2e/sites)
 
 test-vm: export PGHA_TESTBED = pgha-test
 test-vm: .venv/ready  ## reboot, reset and disturb a member on a virtual machine

@@ -21,6 +21,8 @@ from tests.e2e.support.folder import Folder
 from tests.testbed.hosts import STATE, gateway
 
 MILLISECONDS = 50
+OWN = {"-c lyon": "-c ../lyon"}
+SLOT = "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'feed' AND NOT temporary"
 DELAY = """[Service]
 ExecStart=/usr/bin/python3 /opt/delay.py {} {}
 [Install]
@@ -206,3 +208,29 @@ def deploy_both() -> None:
     follow_page("cluster_standby =")
     assert "Deploy ../paris first" in LYON.refused("pgha deploy")
     follow_page("pgha -c paris deploy")
+
+
+def ready_roles() -> tuple[Site, Site]:
+    """Also wait for the copies of the logical slot, which need a subscriber."""
+    writing, following = roles()
+
+    def is_copied() -> bool:
+        read = "SELECT count(*) FROM pg_logical_slot_get_changes('feed', NULL, NULL)"
+        bed.sql(writing.leader(), f"\\c app\nSELECT pg_log_standby_snapshot(); {read}")
+        replicas = [node for node in writing.nodes if node != writing.leader()]
+        nodes = (following.leader(), *replicas)
+        return all(bed.sql(node, f"{SLOT} AND synced") == "1" for node in nodes)
+
+    bed.wait_until("copies of the slot", is_copied)
+    lag = "grep -x 'pgha_site_lag_seconds 0' /var/lib/pgha-site/metrics.prom"
+    bed.wait_until("no lag", lambda: bed.on(following.leader(), lag, check=False))
+    return writing, following
+
+
+@contextmanager
+def without_loss(through: Site) -> Iterator[None]:
+    began = time.time()
+    with load(BOTH, through) as result:
+        yield
+    assert invariants.lost_writes(result.writes, result.stored) == []
+    assert not [site.name for site in BOTH if site.logged("replica has been created", began)]

@@ -1,0 +1,1 @@
+"""A second site, as docs/sites.md describes it: `make test-sites`."""

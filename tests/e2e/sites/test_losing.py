@@ -1,0 +1,100 @@
+"""A lost host, a lost network and a lost site."""
+
+import re
+import time
+
+import pytest
+
+from chaos.catalogue import CUT_POWER
+from tests.e2e.support import deadlines, outputs, sites
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.sites import (
+    BOTH,
+    OWN,
+    SLOT,
+    ready_roles,
+    roles,
+    without_loss,
+)
+
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("deployed")]
+
+
+def test_the_follower_catches_up_from_the_archive() -> None:
+    writing, following = roles()
+    with sites.held_wal(writing, following.leader()):
+        writing.sql("CREATE TABLE archived AS SELECT 1; SELECT pg_switch_wal()")
+        exists = "\\c app\nSELECT to_regclass('archived')"
+        bed.wait_until("the table", lambda: bed.sql(following.leader(), exists))
+        assert "does not stream" in following.refused("pgha site switch")
+    roles()
+
+
+def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> None:
+    lost, left = ready_roles()
+    began = time.time()
+    with sites.load(BOTH, left) as result:
+        # Writes are forwarded, but no WAL arrives.
+        bed.sql(lost.leader(), "SELECT pg_switch_wal()")
+        with sites.cut(left, lost, ports=[8433]), sites.held_wal(lost, left.leader()):
+            lag = "grep -E '^pgha_site_lag_seconds [0-9]{2}' /var/lib/pgha-site/metrics.prom"
+            bed.wait_until("a lag", lambda: bed.on(left.leader(), lag, check=False))
+            lost.power("kill")
+        assert "was not confirmed" in left.refused("pgha site promote")
+        commanded = time.time()
+        output = outputs.follow(left, "sites", "site promote", "--confirm lyon", OWN)
+        bed.wait_until("a write", lambda: result.has_write_since(commanded))
+        print(f"writes are back {time.time() - commanded:.0f} s after the command, at the latest")
+    gone = [
+        w.ended for w in result.writes if w.outcome == "acknowledged" and w.id not in result.stored
+    ]
+    announced = re.search(r"Its last (\d+) s of writes are lost", output)
+    print(f"lost: {len(gone)} writes in {max(gone) - min(gone):.1f} s")
+    assert announced is not None
+    assert abs(int(announced[1]) - (max(gone) - min(gone))) < 3  # it looks once a second
+
+    with without_loss(left):
+        with sites.cut(left, lost):  # the hosts return before the network does
+            lost.power("start")
+            bed.wait_until("a refusal", lambda: lost.logged("has not confirmed", commanded))
+        assert roles(deadlines.FAR_REWIND) == (left, lost)
+    assert lost.logged("running pg_rewind", began)
+    assert lost.sql("SELECT count(*) FROM visits") == left.sql("SELECT count(*) FROM visits")
+
+
+def test_a_site_that_was_only_cut_off_stops_writing_when_it_is_back() -> None:
+    old, new = ready_roles()
+    primary, login, leader = old.leader(), old.login(), new.leader()
+    with sites.cut(new, old):
+        new.run(f"pgha site promote --confirm {new.name}")
+        assert sites.accepts_writes(login, primary)
+    back = time.time()
+    bed.wait_until("the end of its writes", lambda: not sites.accepts_writes(login, primary))
+    print(f"it accepted connections for writes for {time.time() - back:.1f} s more")
+    assert roles(deadlines.FAR_REWIND) == (new, old)
+    # It was the lost site of the last test, and Patroni must not remember the refusal.
+    assert (new.leader(), bed.sql(leader, SLOT)) == (leader, "1")
+
+
+def test_the_follower_finds_the_next_primary_when_a_host_is_lost() -> None:
+    writing, following = ready_roles()
+    old = writing.leader()
+    CUT_POWER(bed.TARGET, [old])
+    began, streams = time.time(), "SELECT sender_host FROM pg_stat_wal_receiver"
+    others = {bed.HOSTS[node].address for node in writing.nodes if node != old}
+    bed.wait_until("streaming", lambda: bed.sql(following.leader(), streams) in others, 100)
+    print(f"it streams again after {time.time() - began:.0f} s")
+    bed.docker("start", bed.container(old))
+    assert roles() == (writing, following)
+
+
+def test_the_writing_site_fails_over_while_the_other_one_is_down() -> None:
+    writing, following = ready_roles()
+    old = writing.leader()
+    with sites.cut(following, writing):
+        bed.on(old, "systemctl stop patroni")
+        others = [node for node in writing.nodes if node != old]
+        login = writing.login()
+        bed.wait_until("a primary", lambda: any(sites.accepts_writes(login, n) for n in others))
+        bed.on(old, "systemctl start patroni")
+    assert roles() == (writing, following)
