@@ -177,7 +177,7 @@ def test_a_clone_shares_the_bucket_and_is_destroyed_alone(store: Store) -> None:
     copy.set(f"clone_source = { ({'stanza': 'shop', 'store': store.settings}) }")
     copy.add_keys("clone_source", store.keys | {"passphrase": SHOP.secrets()["backup_cipher"]})
     copy.run("pgha deploy -y")
-    own = {"-c copy": "-c ../copy", ACCIDENT: moment}
+    own = {"-c copy": "-c ../copy", "copy-node1": SPARE, ACCIDENT: moment}
     outputs.follow(copy, "clone", f'clone "{ACCIDENT}"', "--confirm copy", own)
     assert copy.last_note() == "original"
     copy.run("pgha destroy --delete-backups --confirm 'copy and its backups'")
