@@ -69,10 +69,21 @@ def acknowledged(listing: str) -> dict[str, str]:
     peers = {}
     for connection in re.split(r"\n(?=\S)", listing.strip()) if listing.strip() else ():
         _, queued, _, peer, *_ = connection.split()
-        waits = queued != "0" and not re.search(r"timer:\(persist,[^,]*,[01]\)", connection)
+        waits = queued != "0" and not _is_full(connection)
         count = re.search(r"bytes_acked:(\d+)", connection)
         peers[peer] = (count[1] if count else queued) if waits else ""
     return peers
+
+
+def _is_full(connection: str) -> bool:
+    """Return whether the kernel asks the peer for room, and gets answers.
+
+    It uses the same timer if this host cannot send, as without a route. Then the window has room.
+    `ss` omits an empty window, and older versions never show it.
+    """
+    sizes = re.search(r" mss:(\d+) .*snd_wnd:(\d+)", connection)
+    has_room = sizes and int(sizes[2]) >= int(sizes[1])
+    return not has_room and bool(re.search(r"timer:\(persist,[^,]*,[01]\)", connection))
 
 
 class Guard:

@@ -559,8 +559,10 @@ def test_a_replica_receives_wal_unless_packets_wait_for_its_kernel():
         "0 90 10.0.0.11:5432 10.0.0.13:1 timer:(on,180ms,1)\n\t cubic bytes_acked:6 unacked:1\n"
         "0 90 10.0.0.11:5432 10.0.0.14:1 timer:(persist,300ms,0)\n\t cubic bytes_acked:7\n"
         "0 90 10.0.0.11:5432 10.0.0.15:1 timer:(persist,2sec,3)\n\t cubic bytes_acked:8\n"
+        "0 90 local 10.0.0.16:1 timer:(persist,384ms,1)\n\t mss:1448 bytes_acked:9 snd_wnd:65536\n"
+        "0 9000 local 10.0.0.17:1 timer:(persist,384ms,0)\n\t mss:1448 bytes_acked:9 snd_wnd:1024\n"
     )
-    assert [*cancels.acknowledged(listing).values()] == ["", "6", "", "8"]
+    assert [*cancels.acknowledged(listing).values()] == ["", "6", "", "8", "9", ""]
 
 
 def test_a_delayed_replica_lifts_its_fence_without_streaming():
