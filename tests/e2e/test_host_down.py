@@ -49,6 +49,7 @@ class Outage:
     def words(self, task: str) -> list[str]:
         """Return the command of the matrix for this cluster."""
         line = re.sub(r"postgresql://\S+", self.source, USES[task].line)
+        line = line.replace("-- true", "-- psql -c SELECT")
         line = line.replace("20260201T000000Z", self.stamp).replace("SELECT", "'TABLE pg_am'")
         line = line.replace("2h app", "latest app -c 'TABLE orders'")
         return shlex.split(line.replace("@fake/node3", self.replica()))
