@@ -76,9 +76,9 @@ def acknowledged(listing: str) -> dict[str, str]:
 
 
 def _is_full(connection: str) -> bool:
-    """Return whether the kernel asks the peer for room, and gets answers.
+    """Return whether the peer's buffer is full, and it still answers TCP's window probes.
 
-    It uses the same timer if this host cannot send, as without a route. Then the window has room.
+    The persist timer also runs if this host cannot send, but then the peer's window is open.
     `ss` omits an empty window, and older versions never show it.
     """
     sizes = re.search(r" mss:(\d+) .*snd_wnd:(\d+)", connection)
