@@ -28,7 +28,7 @@ Migration = Callable[[Database, str], int]
 OWNER = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()"
 # An exclusive lock of an index blocks each query of its table.
 RELATIONS = """
-SELECT c.oid::bigint, indrelid IS NOT NULL AS is_index,
+SELECT c.oid::bigint, relname AS own_name, indrelid IS NOT NULL AS is_index,
     regexp_replace(coalesce(indrelid, c.oid)::regclass::text, '^public[.]', '') AS name,
     pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid) AS changed_rows
 FROM pg_class c LEFT JOIN pg_index ON indexrelid = c.oid
@@ -48,7 +48,9 @@ def measure(source: BackupSource, name: str, migration: Migration) -> Report:
         observer.receive()
         changed = {row["oid"]: row["changed_rows"] for row in session.rows(RELATIONS)}
         known = {
-            row["oid"]: log.Relation(row["name"], row["is_index"], changed.get(row["oid"], 0))
+            row["oid"]: log.Relation(
+                row["name"], row["own_name"], row["is_index"], changed.get(row["oid"], 0)
+            )
             for row in relations
         }
         lines = copy.tools.stream(f"cat {copy.folder}/data/pgha-log/copy.json", by_line=True)

@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -21,9 +22,10 @@ TEXT_LENGTH = 1000
 
 
 class Relation(NamedTuple):
-    """What existed before the migration. An index has the name of its table."""
+    """What existed before the migration. For an index, `name` is that of its table."""
 
     name: str
+    own_name: str
     is_index: bool
     changed_rows: int
 
@@ -69,9 +71,12 @@ def statements(
 class _Reader:
     def __init__(self, known: Mapping[int, Relation]) -> None:
         self.known, self.statements = known, list[Statement]()
-        # By process: its last statement, since when that runs, and one with SILENT_TAGS.
+        # By process: its last statement, since when that runs, and those with SILENT_TAGS.
         self.last, self.began = dict[int, Statement](), dict[int, float]()
-        self.silent, self.unseen = dict[int, Statement](), dict[int, Statement]()
+        self.silent, self.unseen = dict[int, list[Statement]](), dict[int, list[Statement]]()
+        self.names = defaultdict[str, list[str]](list)  # of each table and its indexes
+        for relation in known.values():
+            self.names[relation.name].append(relation.own_name)
         self.recent = list[Statement]()  # those that have run since the last sample
         self.blocks = dict[tuple[str, str, str], tuple[float, Block]]()
         self.wal = self.size = 0
@@ -88,14 +93,14 @@ class _Reader:
         elif "pgha_sample" in entry.get("context", "") and message.startswith("pgha: "):
             self._sample(json.loads(message.removeprefix("pgha: ")), now)
             # The observer may read the locks before a silent statement, and log them after it.
-            unseen = {key: each for key, each in self.silent.items() if not each.blocks}
+            unseen = {key: [s for s in each if not s.blocks] for key, each in self.silent.items()}
             self.unseen, self.silent = {} if pid in self.last else unseen, {}
         elif match := BEGIN.match(message):
             self._begin(pid, match[1], now)
         elif re.fullmatch(r"duration: \S+ ms", message) and pid in self.began:
             del self.began[pid]
             if entry.get("ps") in SILENT_TAGS and not self.last[pid].blocks:
-                self.silent[pid] = self.last[pid]
+                self.silent.setdefault(pid, []).append(self.last[pid])
         elif (match := re.match(r"temporary file: .*size (\d+)", message)) and pid in self.last:
             self.last[pid].disk_bytes += int(match[1])
 
@@ -125,4 +130,15 @@ class _Reader:
         since, block = self.blocks.setdefault((transaction, new.table, new.kind), (now, new))
         block.seconds = round(now - since, 3)
         if block is new:
-            (self.unseen | self.silent).get(pid, self.last[pid]).blocks.append(block)
+            self._cause(pid, block.table).blocks.append(block)
+
+    def _cause(self, pid: int, table: str) -> Statement:
+        """Return the statement that has locked a table. Of several, it is the first to name it."""
+        silent = self.unseen.get(pid, []) + self.silent.get(pid, [])
+        if not silent:
+            return self.last[pid]
+        names = "|".join(map(re.escape, self.names[table]))
+        for statement in (*silent, self.last[pid]):
+            if re.search(rf"(?<!\w)({names})(?!\w)", statement.text, re.IGNORECASE):
+                return statement
+        return silent[-1]  # it locks partitions, and the tables of CASCADE, without naming them

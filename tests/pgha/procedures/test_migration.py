@@ -69,6 +69,25 @@ def test_the_report(sql, verdict, line):
     assert report.exit_status(1) == {"no": 0, "the": 1}.get(verdict.split()[0], 3)
 
 
+@needs_postgres
+@pytest.mark.parametrize(
+    ("first", "second", "tables"),
+    [
+        ("REINDEX INDEX tiny", "ALTER TABLE orders ADD x int", {"orders"}),
+        ("TRUNCATE versions", "CLUSTER orders USING by_id", {"orders"}),
+        ("LOCK versions", 'LOCK public."orders"', {"orders"}),
+        ("LOCK VERSIONS", "REINDEX INDEX by_id", {"orders"}),
+        ("LOCK versions", "DROP INDEX by_id", {"orders"}),
+        ("TRUNCATE versions", "UPDATE orders SET total = 1", {"orders"}),
+        ("REINDEX INDEX tiny", "SELECT pg_sleep(0.2) FROM versions", set()),
+    ],
+)
+def test_a_quick_statement_and_the_next_have_their_own_locks(first, second, tables):
+    statements = tried(f"BEGIN; {first}; {second}; SELECT pg_sleep(0.5); COMMIT;").statements
+    locked = [{block.table for block in each.blocks} for each in statements[1:3]]
+    assert locked == [{"versions"}, tables]
+
+
 def test_a_long_migration_fits_a_screen_and_shows_its_worst_lock():
     statements = [
         log.Statement("x" * 999, 1, None, [log.Block(f"t{n}", log.READS, n % 241)], ["t"])
