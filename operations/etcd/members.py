@@ -119,9 +119,12 @@ def join_or_restart(node: Node, peer_name: str = "") -> Commands:
             yield from learners.promote(node)
         # etcd reads the CA file only when it starts, unlike its certificate. An interrupted run may
         # have left a file that etcd has not read yet.
-        is_stale = files.is_stale(current, UNIT, (paths.environment, DROP_IN, CA_FILE))
-        if not changed and not is_stale:
-            host.noop("already running with this configuration")
+        is_stale = files.is_stale(current, UNIT, (paths.environment, CA_FILE))
+        if not is_stale and all(item.path == DROP_IN for item in changed):
+            # The drop-in is for the next stop and start, so a new release needs no restart for it.
+            if not changed:
+                host.noop("already running with this configuration")
+            yield from files.write(changed, "systemctl daemon-reload")
             return
         _require_quorum_without(node)
         if changed:

@@ -1,4 +1,4 @@
-# The drop-in is correct, but newer than the process.
+# The run that wrote the drop-in has also reloaded systemd.
 facts:
   EtcdMembers: [1a node1 10.0.0.11, 2b node2 10.0.0.12, 3c node3 10.0.0.13]
   FilesAndUnits:
@@ -6,5 +6,4 @@ facts:
     but: {/var/lib/etcd/pgha/member: {mode: "700"}, /etc/systemd/system/etcd.service.d/pgha.conf: {mtime: 3000}}
     units: {etcd.service: running}
   EtcdVotes: [node1, node2, node3]
-commands:
-- systemctl daemon-reload && systemctl stop etcd.service && systemctl start --no-block etcd.service
+noop: already running with this configuration
