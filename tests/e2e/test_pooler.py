@@ -236,7 +236,9 @@ def _require_end_of_pooled_sessions(primary: str) -> None:
             lambda: bed.sql(primary, count) == "0",
             deadlines.SERVICE_BACK,
         )
-        assert bed.primary() == primary, "the leader lock had already expired"
+        # A request to the frozen Patroni would wait for the rest of the TTL.
+        holder = bed.on(primary, f"{bed.ETCDCTL} get --print-value-only /service/pgha/leader")
+        assert holder == primary, "the leader lock had already expired"
     finally:
         steps.THAW(bed.TARGET, [primary])
 
