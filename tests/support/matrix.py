@@ -157,6 +157,7 @@ OWN_REFUSALS = {
     ("switchover --force", "primary down"): "cannot switch over: no primary is running",
     ("restart", "way back"): "Patroni on @fake/node3 does not answer",
     ("reinit", "way back"): "Patroni on @fake/node3 does not answer",
+    ("reconnect", "HAProxy down"): "PgBouncer on @fake/haproxy does not answer",  # the only one
     ("reboot", "replica down"): "cannot reboot @fake/node3 while @fake/node1 is down",
     ("site switch", "no primary"): "follows, but has no leader",
     ("site switch", "primary down"): "follows, but has no leader",
