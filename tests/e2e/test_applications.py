@@ -3,6 +3,7 @@
 The alerts have their deployed limits, but do not wait.
 """
 
+import csv
 import re
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
@@ -11,6 +12,7 @@ from typing import Any
 import psycopg
 import pytest
 
+from operations.checks.pools import WAIT_SECONDS
 from pgha.text import VERBATIM
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
@@ -199,9 +201,16 @@ def test_a_forgotten_transaction_blocks_a_migration_and_all_queries(start: Start
     assert in_app("SELECT count(paid) FROM orders") == "0"
 
 
+def longest_wait_for_a_pool() -> int:
+    show = f"cd /; psql --csv -h /run/pgbouncer -p {bed.POOLED} -c 'SHOW POOLS'"
+    pools = csv.DictReader(bed.on("haproxy", show, user="pgbouncer").splitlines())
+    return max(int(pool["maxwait"]) for pool in pools)
+
+
 def test_a_full_pool_and_the_limit_of_a_role(start: Start) -> None:
     for _ in range(25):
         start("BEGIN", bed.POOLED)
+    bed.wait_until("a wait that counts", lambda: longest_wait_for_a_pool() >= WAIT_SECONDS)
     in_app("ALTER ROLE app CONNECTION LIMIT 5")
     try:
         found = described()  # first, since clients wait only for a minute
