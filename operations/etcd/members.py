@@ -121,7 +121,7 @@ def join_or_restart(node: Node, peer_name: str = "") -> Commands:
         # have left a file that etcd has not read yet.
         is_stale = files.is_stale(current, UNIT, (paths.environment, CA_FILE))
         if not is_stale and all(item.path == DROP_IN for item in changed):
-            # The drop-in is for the next stop and start, so a new release needs no restart for it.
+            # A changed drop-in needs no restart: systemd applies it at etcd's next stop or start.
             if not changed:
                 host.noop("already running with this configuration")
             yield from files.write(changed, "systemctl daemon-reload")
