@@ -18,6 +18,7 @@ MANY_ROWS = 1000
 # These can end before the next sample, and fire no event trigger; REINDEX does since version 17.
 SILENT_TAGS = ("LOCK TABLE", "TRUNCATE TABLE", "CLUSTER", "REINDEX")
 BEGIN = re.compile(r"(?:statement|execute [^:]*): (.*)", re.DOTALL)
+COMMENT = re.compile(r"--[^\n]*|/\*.*?\*/", re.DOTALL)
 TEXT_LENGTH = 1000
 
 
@@ -133,12 +134,12 @@ class _Reader:
             self._cause(pid, block.table).blocks.append(block)
 
     def _cause(self, pid: int, table: str) -> Statement:
-        """Return the statement that has locked a table. Of several, it is the first to name it."""
+        """Return the statement that locked a table: the first recent one that names it."""
         silent = self.unseen.get(pid, []) + self.silent.get(pid, [])
         if not silent:
             return self.last[pid]
         names = "|".join(map(re.escape, self.names[table]))
         for statement in (*silent, self.last[pid]):
-            if re.search(rf"(?<!\w)({names})(?!\w)", statement.text, re.IGNORECASE):
+            if re.search(rf"(?i)(?<!\w)({names})(?!\w)", COMMENT.sub(" ", statement.text)):
                 return statement
         return silent[-1]  # it locks partitions, and the tables of CASCADE, without naming them

@@ -76,6 +76,7 @@ def test_the_report(sql, verdict, line):
         ("REINDEX INDEX tiny", "ALTER TABLE orders ADD x int", {"orders"}),
         ("TRUNCATE versions", "CLUSTER orders USING by_id", {"orders"}),
         ("LOCK versions", 'LOCK public."orders"', {"orders"}),
+        ("LOCK /* orders */ -- by_id\n versions", "ALTER TABLE orders ADD x int", {"orders"}),
         ("LOCK VERSIONS", "REINDEX INDEX by_id", {"orders"}),
         ("LOCK versions", "DROP INDEX by_id", {"orders"}),
         ("TRUNCATE versions", "UPDATE orders SET total = 1", {"orders"}),
