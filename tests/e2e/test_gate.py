@@ -100,6 +100,8 @@ def test_a_candidate_without_a_commit_gives_way(members) -> None:
     take(steps.in_order(steps.SCHEDULE_SWITCHOVER, steps.isolate_from_primary), behind)
     insert(1)
     take(steps.send_signal("KILL", steps.POSTMASTER), primary)
+    # It has the commit, too, and would win the next election if it recovered quickly enough.
+    bed.on(primary, "systemctl stop patroni")
     assert new_primary(primary) == ahead
     assert orders(ahead) == [1]
     refusal = f"promotion refused: node. has WAL that {behind} lacks"
