@@ -117,24 +117,31 @@ class Target:
 
         The next fault must not start before this is "": it could be one fault too many.
         """
-        if problem := self.replication_problem():
+        if problem := self.replication_problem() or self.standby_problem():
             return problem
-        replicas = [
-            member
-            for member in self.members().values()
-            if member["role"] != "leader" and not member.get("tags", {}).get("nosync")
-        ]
-        if len({member["role"] for member in replicas}) > 1:
-            # A replica streams before Patroni adds it to the synchronous standbys, which alone may
-            # become the primary.
-            name = next(member["name"] for member in replicas if member["role"] == "replica")
-            return f"{name} is not a synchronous standby yet"
         if len(leaders := self.etcd_leaders()) != 1:
             return f"etcd leader: {' or '.join(sorted(leaders)) or 'none'}"
         for name in self.names("haproxy"):
             if not self.output(name, "systemctl is-active haproxy"):
                 return f"HAProxy is not running on {name}"
         return ""
+
+    def standby_problem(self) -> str:
+        """Return which replica could not become the primary yet, or "".
+
+        A replica streams before Patroni adds it to the synchronous standbys.
+        """
+        for name, member in self.members().items():
+            is_missing = member["role"] == "replica" and not member.get("tags", {}).get("nosync")
+            if is_missing and not self._is_asynchronous(name):
+                return f"{name} is not a synchronous standby yet"
+        return ""
+
+    def _is_asynchronous(self, member: str) -> bool:
+        """Return whether a member's Patroni says that no commit waits for a replica."""
+        url = self.cluster.rest_url(self.cluster.host(member))
+        config = self.output(member, f"{PATRONI_CURL} {url}/config")
+        return bool(config) and not json.loads(config).get("synchronous_mode")
 
     def is_healthy(self) -> bool:
         return not self.problem()

@@ -115,6 +115,7 @@ def etcd_status(*leaders: int) -> str:
 
 HEALTHY = {
     "/cluster": members(node1="streaming", node2="running", node3="streaming"),
+    "/config": '{"synchronous_mode": false}',
     "pg_stat_replication": "2",
     "endpoint": etcd_status(3, 3, 3),
     "haproxy": "active",
@@ -146,9 +147,14 @@ def test_healthy_cluster() -> None:
             "node1 is on timeline 3",
         ),
         (
-            {"/cluster": HEALTHY["/cluster"].replace("replica", "quorum_standby", 1)},
+            {
+                "/cluster": HEALTHY["/cluster"].replace("replica", "quorum_standby", 1),
+                "/config": '{"synchronous_mode": "quorum"}',
+            },
             "node3 is not a synchronous standby yet",
         ),
+        ({"/config": '{"synchronous_mode": "quorum"}'}, "node1 is not a synchronous standby yet"),
+        ({"/config": ""}, "node1 is not a synchronous standby yet"),
         ({"/cluster": ""}, "members: none; primary: none"),
         ({"pg_stat_replication": "1"}, "1 replicas stream from node2"),
         ({"pg_stat_replication": ""}, "no replicas stream from node2"),

@@ -51,5 +51,6 @@ def deployed(state: states.State) -> None:
 def cluster(deployed: None) -> Iterator[None]:
     """A cluster that is healthy before and after the test."""
     bed.wait_until("a healthy cluster before the test", bed.healthy, deadlines.REJOIN)
+    bed.wait_until("synchronous standbys", lambda: not bed.TARGET.standby_problem())
     yield
     bed.wait_until("a healthy cluster after the test", bed.healthy, deadlines.REJOIN)

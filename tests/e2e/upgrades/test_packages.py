@@ -128,8 +128,7 @@ def is_ready() -> bool:
     # The last command of a killed run continues on its host, and may begin a switchover.
     if any(bed.on(host, "pgrep -x sudo", check=False) for host in bed.NODES):
         return False
-    roles = [member["role"] for member in bed.members().values()]
-    return bed.TARGET.is_healthy() and "replica" not in roles  # all are synchronous
+    return bed.TARGET.is_healthy()
 
 
 def test_reboot_the_primary() -> None:
