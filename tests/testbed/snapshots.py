@@ -40,9 +40,8 @@ def exists(testbed: str, name: str, version: str) -> bool:
     except FileNotFoundError:
         return False
     is_current = taken["version"] == version and time.time() - taken["time"] < MAX_AGE_SECONDS
-    return is_current and bool(
-        docker("image", "inspect", "-f", "{{.Id}}", *taken["images"], check=False)
-    )
+    # Another checkout may have replaced the images. Those do not match the secrets in this folder.
+    return is_current and bool(_ids(taken["images"]) == taken.get("ids"))
 
 
 def take(testbed: str, name: str, version: str, hosts: Sequence[Host]) -> None:
@@ -64,7 +63,8 @@ def take(testbed: str, name: str, version: str, hosts: Sequence[Host]) -> None:
     containers.in_parallel([host for host in hosts if host not in members], save)
     containers.remove(testbed)
     _copy(STATE / testbed, folder)
-    description.write_text(json.dumps({"version": version, "time": time.time(), "images": images}))
+    taken = {"version": version, "time": time.time(), "images": images, "ids": _ids(images)}
+    description.write_text(json.dumps(taken))
 
 
 def start(testbed: str, name: str, hosts: Sequence[Host]) -> None:
@@ -75,6 +75,10 @@ def start(testbed: str, name: str, hosts: Sequence[Host]) -> None:
     containers.ensure_network(testbed)
     containers.ensure_running(testbed, hosts, lambda host: _image(testbed, name, host))
     containers.ensure_reachable(testbed, hosts)
+
+
+def _ids(images: Sequence[str]) -> list[str]:
+    return docker("image", "inspect", "-f", "{{.Id}}", *images, check=False).split()
 
 
 def _copy(source: Path, target: Path) -> None:
