@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.e2e.support import frameworks
+from tests.e2e.support import frameworks, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.frameworks import FOLDER, FRAMEWORKS, Program
 from tests.e2e.support.upgrading import pgha
@@ -40,10 +40,16 @@ AND mode IN ('AccessShareLock', 'RowExclusiveLock')"""
 
 
 @pytest.fixture(scope="module")
+def state():
+    """A commit holds its locks until a replica has its WAL, which `pgha try` does not predict."""
+    return states.SINGLE
+
+
+@pytest.fixture(scope="module")
 def with_frameworks(deployed):
     """The start of a command that runs on this machine, with the files of another host."""
     frameworks.install()
-    # Real replicas have cores of their own. Here, they would slow the primary down.
+    # Real hosts have cores of their own. Here, other containers would slow these two down.
     bed.docker("update", "--cpu-shares=20000", *map(bed.container, (bed.primary(), "pgbackrest")))
     with bed.connect(bed.RW) as session:
         session.execute(TABLES)

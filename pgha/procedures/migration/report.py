@@ -13,7 +13,7 @@ from pgha.text import count, printable, roughly, size, some
 WIDTH, SHOWN = 88, 5
 NOTICED_SECONDS, NOTICED_BYTES = 1, 1 << 20
 TOO_LONG = 3  # the exit status
-ESTIMATES = "Times are estimates: the copy has a cold cache, and no other sessions to wait for."
+ESTIMATES = "Times are estimates: the copy has a cold cache, and waits for no session or replica."
 UNITS = {"seconds": 1, "minutes": 60, "hours": 3600, "ms": 0.001, "milliseconds": 0.001}
 
 
