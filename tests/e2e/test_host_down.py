@@ -107,7 +107,7 @@ def test_a_task_works_or_is_refused(outage: Outage, name: str) -> None:
         assert outage.host in refusal(outage, name)
     elif name in NOTHING_TO_DO:
         assert NOTHING_TO_DO[name] in pgha(*outage.words(name), status=1)
-    elif own:
+    elif own and name != "reconnect":  # unlike the matrix, this has a second HAProxy host
         assert own in refusal(outage, name)
     elif name == "failover" and given.state == NONE:
         assert "is the primary" in refusal(outage, name)
