@@ -58,6 +58,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         "pgbackrest/pgha-create-replica.j2",
         psql=node.platform.psql,
         stanza=cluster.stanza,
+        socket_dir=SOCKET_DIR,
         other=cluster.other,
         site_config=site.CLIENT_CONFIG,
         curl=PATRONI_CURL,

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from operations.util import files
+from tests.support.archive_get import HISTORY, SEGMENT, UNREACHABLE, Archive
 
 RUNNING = "7712443352580702735"
 PATRONI = (
@@ -31,6 +32,7 @@ class Member:
             wal_script="",
             psql=folder / "psql",
             stanza="pgha",
+            socket_dir=folder,
             other=None,
             curl="curl",
             rest_url="https://10.0.0.12:8008",
@@ -79,6 +81,18 @@ def test_a_replica_keeps_the_old_configuration_if_patroni_does_not_answer(member
     member.fake("curl", "", status=22)
     assert member.create().returncode == 0
     assert not (member.folder / "patroni.dynamic.json").exists()
+
+
+@pytest.mark.parametrize("status", [1, UNREACHABLE])
+def test_a_replica_that_is_created_after_a_failover_finds_the_new_timeline(tmp_path, status):
+    before = Archive(tmp_path)
+    assert [before.get(SEGMENT), before.get(SEGMENT)] == [1, 0]
+    before.set_status(status)
+    assert before.get(HISTORY) == 1
+    assert Member(tmp_path).create().returncode == 0
+    after = Archive(tmp_path)
+    assert after.get(SEGMENT) == 1, "it tries the primary first, which sends its history"
+    assert [after.get(HISTORY), after.get(HISTORY)] == [1, 0]
 
 
 def test_the_newest_database_system_counts(member: Member) -> None:

@@ -1,0 +1,48 @@
+"""Runs pgha-archive-get in a folder."""
+
+import os
+import subprocess
+from pathlib import Path
+
+from operations.util import files
+
+SEGMENT, NEXT, HISTORY = "00000002000000000000000A", "00000002000000000000000B", "00000003.history"
+UNREACHABLE = 103  # pgBackRest's exit status if it cannot connect to the repository
+
+
+class Archive:
+    """The script with a fake pgbackrest that logs its calls and exits with a chosen status."""
+
+    def __init__(self, folder: Path, is_delayed: bool = False) -> None:
+        self.folder, self.log, self.status = folder, folder / "log", folder / "status"
+        text = files.render(
+            "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder, unreachable="",
+            controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
+            other=None, is_delayed=is_delayed, name="node2", curl="sh curl", rest_url="",
+        )  # fmt: skip
+        (folder / "get").write_text(text)
+        fake = folder / "pgbackrest"
+        fake.write_text(f'#!/bin/sh\necho "$*" >>{self.log}\nexit $(cat {self.status})\n')
+        fake.chmod(0o755)
+        self.set_status(0)
+
+    def set_status(self, status: int) -> None:
+        self.status.write_text(str(status))
+
+    def get(self, name: str, path: str = "pg_wal/RECOVERYXLOG") -> int:
+        search = f"{self.folder}:{os.environ['PATH']}"
+        command = ["/bin/sh", str(self.folder / "get"), name, path]
+        environment = {"PATH": search}
+        return subprocess.run(command, cwd=self.folder, env=environment, timeout=30).returncode
+
+    @property
+    def queries(self) -> list[str]:
+        """Return the names of the files that the repository was asked for."""
+        lines = self.log.read_text().splitlines() if self.log.exists() else []
+        return [line.split()[-2] for line in lines]
+
+    def age(self, state: str, seconds: int) -> None:
+        """Make one of the script's state files older."""
+        path = self.folder / f"pgha-archive-{state}"
+        modified = path.stat().st_mtime - seconds
+        os.utime(path, (modified, modified))
