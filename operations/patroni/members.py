@@ -13,7 +13,7 @@ from agents.findings.model import REWINDING, REWINDING_SINCE_BOOT
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
-from facts.postgresql import ProcessedBytes
+from facts.postgresql import ProcessedBytes, StoredVerifiers
 from facts.readiness import AccessRules
 from operations import Commands, operation, packages
 from operations.patroni import early_failover, site, wal_directory
@@ -108,11 +108,18 @@ def restore_access_rules(node: Node) -> Commands:
 
 
 @operation("Wait until this member is healthy")
-def wait_healthy(node: Node) -> None:
-    """Wait until this member is the primary or streams from it."""
+def wait_healthy(node: Node, until_promoted: bool = False) -> None:
+    """Wait until this member is the primary or streams from it.
+
+    + until_promoted: a leader must also accept writes. Patroni reports it before its promotion.
+    """
 
     def is_healthy() -> bool:
         member = _read_member(node)
+        if member and member.is_leader and until_promoted:
+            server = read(StoredVerifiers, fresh=True, **node.server, roles=["postgres"])
+            if server is None or server["in_recovery"]:
+                return False
         return member is not None and member.is_healthy
 
     wait_for_member(node, "this member to be primary or streaming", is_healthy)

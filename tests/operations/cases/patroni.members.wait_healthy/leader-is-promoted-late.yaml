@@ -1,0 +1,9 @@
+arguments: {until_promoted: true}
+facts:
+  PatroniCluster: {node1: leader}
+  StoredVerifiers:
+    in turn:
+      - null
+      - {in_recovery: true, roles: {}}
+      - {in_recovery: false, roles: {}}
+noop: node1 is healthy
