@@ -194,7 +194,7 @@ test-el8 test-el9 test-el10: .venv/ready
 define run_suites
 	$(BIN)/python -m tests.testbed build --hardened
 	@$(BIN)/python -m tests.suites $(1)
-	@PGHA_TESTBED=pgha-test $(BIN)/python -m tests.testbed down >/dev/null
+	@PGHA_TESTBED=$${PGHA_TESTBED:-pgha-test} $(BIN)/python -m tests.testbed down >/dev/null
 endef
 
 test-all: lint unit unit-slow  ## run every module and system, or some: SUITES="sites el8"; it can be resumed
