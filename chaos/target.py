@@ -127,7 +127,7 @@ class Target:
         return ""
 
     def standby_problem(self) -> str:
-        """Return which replica could not become the primary yet, or "".
+        """Return why a replica cannot become the primary yet, or "".
 
         A replica streams before Patroni adds it to the synchronous standbys.
         """
