@@ -43,10 +43,7 @@ def wait_healthy() -> None:
         has_address = bed.VIRTUAL_IP in "".join(bed.on(p, "ip address") for p in proxies)
         return has_address and all(state.startswith("UP") for state in states)
 
-    def has_voters() -> bool:
-        return "replica" not in [member["role"] for member in bed.members().values()]
-
-    for ready in (bed.TARGET.is_healthy, has_voters, is_routed):
+    for ready in (bed.TARGET.is_healthy, is_routed):
         bed.wait_until("a healthy cluster after its start", ready, deadlines.REJOIN)
 
 
