@@ -17,6 +17,7 @@ from facts.postgresql import ProcessedBytes, StoredVerifiers
 from facts.readiness import AccessRules
 from operations import Commands, operation, packages
 from operations.patroni import early_failover, site, wal_directory
+from operations.postgresql import SYSTEM_ROLES
 from operations.util import files
 from operations.util.files import Directory, File
 from operations.util.reading import read
@@ -108,19 +109,15 @@ def restore_access_rules(node: Node) -> Commands:
 
 
 @operation("Wait until this member is healthy")
-def wait_healthy(node: Node, until_promoted: bool = False) -> None:
-    """Wait until this member is the primary or streams from it.
-
-    + until_promoted: a leader must also accept writes. Patroni reports it before its promotion.
-    """
+def wait_healthy(node: Node) -> None:
+    """Wait until this member is the primary or streams from it."""
 
     def is_healthy() -> bool:
         member = _read_member(node)
-        if member and member.is_leader and until_promoted:
-            server = read(StoredVerifiers, fresh=True, **node.server, roles=["postgres"])
-            if server is None or server["in_recovery"]:
-                return False
-        return member is not None and member.is_healthy
+        if member is None or not member.is_healthy:
+            return False
+        # Patroni reports a leader before its promotion. Later steps would take it for a replica.
+        return member.role != "leader" or _is_promoted(node)
 
     wait_for_member(node, "this member to be primary or streaming", is_healthy)
     host.noop(f"{node.name} is healthy")
@@ -254,6 +251,11 @@ def _needs_reload(current: ComponentState, node: Node) -> bool:
 def _read_member(node: Node) -> PatroniMember | None:
     members = read(PatroniCluster, url=node.cluster.rest_url(node.host)) or []
     return next((m for m in members if m.name == node.name), None)
+
+
+def _is_promoted(node: Node) -> bool:
+    server = read(StoredVerifiers, **node.server, roles=SYSTEM_ROLES)  # the preflight has read this
+    return server is not None and not server["in_recovery"]
 
 
 def _replayed_bytes(node: Node) -> int:

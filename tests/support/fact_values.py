@@ -165,6 +165,7 @@ def _patroni_member(name: str, words: list[str]) -> PatroniMember:
     is_leader = "leader" in words
     numbers = dict(word.split("=") for word in words if "=" in word)
     role = "quorum_standby" if "synchronous" in words else "replica"
+    role = "standby_leader" if "standby_leader" in words else role
     state = REPLAYING if words[0] == "replaying" else words[0]
     return PatroniMember(
         name=name,

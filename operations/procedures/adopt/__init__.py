@@ -64,7 +64,7 @@ def take_over(node: Node, secrets: Secrets, part: Adoption) -> None:
         keepalived.deploy(node)
     run.barrier("open the primary")
     if part.role == "primary":
-        members.wait_healthy(node=node, until_promoted=True)
+        members.wait_healthy(node=node)
         pgbouncer.grant_auth_query(node=node)
         postgresql.set_system_passwords(node=node, secrets=secrets, has_replicas=False)
         steps.step(title="Allow replicas", argument="replicated")

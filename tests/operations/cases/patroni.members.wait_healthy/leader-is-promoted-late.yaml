@@ -1,4 +1,3 @@
-arguments: {until_promoted: true}
 facts:
   PatroniCluster: {node1: leader}
   StoredVerifiers:
