@@ -83,7 +83,8 @@ endef
 
 BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,accidents backup backup_access backup_tls backup_faults \
     clone lost put_back repositories restore restore_subscriber restore_table restore_test)
-MOVE_TESTS := tests/e2e/test_import.py tests/e2e/test_adopt.py
+ADOPT_TESTS := tests/e2e/test_adopt.py tests/e2e/test_adopt_patroni.py
+MOVE_TESTS := tests/e2e/test_import.py $(ADOPT_TESTS)
 ALERT_TESTS := $(patsubst %,tests/e2e/test_%.py,monitoring alerts lasting_faults applications damage)
 LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
 
@@ -131,7 +132,7 @@ test-import: .venv/ready  ## import a database under load, and take the way back
 
 test-adopt: export PGHA_TESTBED = pgha-test
 test-adopt: .venv/ready  ## adopt a standalone server and a Patroni cluster under load, and undo it
-	$(call on_containers,-m e2e -rP tests/e2e/test_adopt.py)
+	$(call on_containers,-m e2e -rP $(ADOPT_TESTS))
 
 test-shapes: export PGHA_TESTBED = pgha-test
 test-shapes: .venv/ready  ## test dedicated replicas, zones, disks, certificates, CI and PostgreSQL 15

@@ -8,7 +8,7 @@ import pytest
 
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.moving import APT, Client
+from tests.e2e.support.moving import APT, Client, pgha
 from tests.testbed.hosts import known_hosts, ssh_key, subnet
 
 NETWORK = subnet(bed.NAME)
@@ -18,6 +18,10 @@ OTHER_HOSTS = (
     "--user", "deploy",
 )  # fmt: skip
 ADOPT, UNDO = ("adopt", "--confirm", "shop"), ("adopt", "--undo", "--confirm", "shop")
+PHASES = (
+    "try the packages", "save the old setup", "packages", "certificates", "etcd",
+    "restart the primary", "haproxy", "open the primary", "restart the replicas",
+)  # fmt: skip
 STANDALONE = f"""
 {APT} postgresql-$version >/dev/null
 cd /etc/postgresql/$version/main
@@ -34,6 +38,15 @@ SELECT pg_reload_conf();
 SET ROLE shop;
 CREATE TABLE orders (token uuid PRIMARY KEY);
 """
+# All that an adoption changes of the old services.
+FINGERPRINT = """
+cd /; sha256sum /etc/postgresql/*/main/*.conf /var/lib/postgresql/*/main/*.conf /etc/default/etcd \
+    /etc/patroni/postgres.yml /etc/systemd/system/patroni.service /data/pgdata/pg_hba.conf
+sha256sum /etc/pgbackrest/pgbackrest.conf; patroni --version
+systemctl is-active patroni etcd pgha-firewall
+"""
+PASSWORDS = "SELECT rolname, md5(rolpassword) FROM pg_authid WHERE rolpassword <> '' ORDER BY 1"
+STARTS = "journalctl -o cat -u patroni | grep -c 'LOG:  starting PostgreSQL'"
 
 
 def install(scripts: dict[str, str]) -> None:
@@ -47,6 +60,11 @@ def install(scripts: dict[str, str]) -> None:
 def client(host: str, port: int) -> Client:
     conninfo = f"host={ADDRESS[host]} port={port} user=shop password=short dbname=shop"
     return Client(conninfo, "INSERT INTO orders VALUES ('{}')")
+
+
+def assert_is_a_cluster(folder: Path) -> None:
+    assert "checks passed" in pgha("check", folder=folder)
+    assert "This deploy changed nothing" in pgha("deploy", folder=folder)
 
 
 def assert_nothing_is_lost(node: str, *clients: Client) -> None:

@@ -115,3 +115,15 @@ WHERE array_to_string(attoptions, ',') LIKE '%pg_attver=%';
 def make_upgradable() -> None:
     databases = ("postgres", "template1", "app")
     bed.sql(bed.primary(), "".join(f"\\c {name}\n{WITHOUT_ATTVER}" for name in databases))
+
+
+def started(host: str, unit: str) -> str:
+    """Return what changes when a unit restarts."""
+    return bed.on(host, f"systemctl show -p InvocationID --value {unit}")
+
+
+def is_ready() -> bool:
+    # The last command of a killed run continues on its host, and may begin a switchover.
+    if any(bed.on(host, "pgrep -x sudo", check=False) for host in bed.NODES):
+        return False
+    return bed.TARGET.is_healthy()

@@ -1,4 +1,4 @@
-"""`pgha upgrade` and `pgha reboot`, under write load."""
+"""`pgha upgrade` under write load."""
 
 import threading
 from collections.abc import Iterator
@@ -13,8 +13,10 @@ from tests.e2e.support.sampling import sample
 from tests.e2e.support.upgrading import (
     BEHIND_THE_POOLS,
     change_settings,
+    is_ready,
     pgha,
     publish_updates,
+    started,
     writing,
 )
 
@@ -24,11 +26,6 @@ pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
 @pytest.fixture(scope="module")
 def state() -> states.State:
     return states.PG17
-
-
-def started(host: str, unit: str) -> str:
-    """Return what changes when a unit restarts."""
-    return bed.on(host, f"systemctl show -p InvocationID --value {unit}")
 
 
 @contextmanager
@@ -122,41 +119,3 @@ def test_the_same_command_continues_a_killed_upgrade() -> None:
         bed.on(host, "apt-mark unhold $(apt-mark showhold)")
     assert "is up to date" in pgha("upgrade")
     assert "DRAIN" not in bed.on("haproxy", "curl -s '127.0.0.1:7000/;csv' | grep ^ro_replicas")
-
-
-def is_ready() -> bool:
-    # The last command of a killed run continues on its host, and may begin a switchover.
-    if any(bed.on(host, "pgrep -x sudo", check=False) for host in bed.NODES):
-        return False
-    return bed.TARGET.is_healthy()
-
-
-def test_reboot_the_primary() -> None:
-    primary = bed.primary()
-    before = started(primary, "systemd-journald")
-    with writing() as clients:
-        pgha("reboot", primary, "-y")
-    assert started(primary, "systemd-journald") != before
-    assert bed.primary() != primary
-    assert clients.pooled_errors == []
-
-
-def test_other_packages_need_the_option_reboot() -> None:
-    publish_updates("procps")
-    assert "not included without --reboot" in pgha("upgrade")
-    before = {host: started(host, "systemd-journald") for host in bed.HOSTS}
-    with writing():
-        bed.kill_at("Reboot", bed.command("day2/upgrade.py", "-y", "--data", "reboot=yes"))
-        bed.wait_until(
-            "the first reboot",
-            lambda: any(journal(host) not in ("", before[host]) for host in bed.NODES),
-        )
-        bed.wait_until("the cluster to settle", is_ready, deadlines.REJOIN)
-        pgha("upgrade", "--reboot", "-y")
-    assert [host for host in bed.HOSTS if journal(host) == before[host]] == []
-    assert "is up to date" in pgha("upgrade", "--reboot")
-
-
-def journal(host: str) -> str:
-    """Return what changes when a host reboots; "" while it is down."""
-    return bed.on(host, "systemctl show -p InvocationID --value systemd-journald", check=False)
