@@ -25,8 +25,8 @@ from tests.testbed.hosts import STATE
 ROOT = STATE.parent
 RESULTS = STATE / "suites"
 TESTBED = {"PGHA_TESTBED": os.environ.get("PGHA_TESTBED", "pgha-test")}
-# The rows of test_journey.py. On Enterprise Linux 8, all tests with the marker `el` run instead.
-JOURNEYS = ("debian13-pg17", "forky-pg19", "el9", "el10")
+# The rows of test_journey.py.
+JOURNEYS = ("debian13-pg17", "forky-pg19", "el8", "el9", "el10")
 # Each fault once, and the same rounds of the search each time.
 OPTIONS = {
     "faults": {"PGHA_FAULTS": "every", "PGHA_ROUNDS": "1", "PGHA_SEED": "1"},
@@ -40,13 +40,10 @@ PARTS = {"faults": 3}
 
 @dataclass(frozen=True)
 class Suite:
-    """One run of pytest.
-
-    + modules: that can be part of it
-    """
+    """One run of pytest."""
 
     name: str
-    modules: Sequence[Path]
+    module: Path
     marker: str = "e2e"
     environment: Mapping[str, str] = field(default_factory=dict)
 
@@ -75,25 +72,19 @@ def suites() -> list[Suite]:
     names = (str(each.relative_to(folder).with_suffix("")).replace("test_", "") for each in modules)
     matrix = ROOT / "tests" / "day2" / "test_matrix.py"
     return [
-        Suite("matrix", [matrix], "not e2e", {"PGHA_MATRIX": "whole", "PYTEST_ADDOPTS": "-n auto"}),
+        Suite("matrix", matrix, "not e2e", {"PGHA_MATRIX": "whole", "PYTEST_ADDOPTS": "-n auto"}),
         *(suite for pair in zip(names, modules, strict=True) for suite in _suites_of(*pair)),
-        Suite(
-            "el8",
-            [each for each in modules if "enterprise" not in each.name],
-            "el",
-            {"PGHA_BASE": "el8"},
-        ),
     ]
 
 
 def _suites_of(name: str, module: Path) -> list[Suite]:
     if name == "journey":
-        return [Suite(base, [module], "e2e", {"PGHA_BASE": base}) for base in JOURNEYS]
+        return [Suite(base, module, "e2e", {"PGHA_BASE": base}) for base in JOURNEYS]
     options = OPTIONS.get(name, {})
     if name not in PARTS:
-        return [Suite(name, [module], "e2e", options)]
+        return [Suite(name, module, "e2e", options)]
     return [
-        Suite(f"{name}-{part}", [module], "e2e", {**options, "PGHA_PART": f"{part}/{PARTS[name]}"})
+        Suite(f"{name}-{part}", module, "e2e", {**options, "PGHA_PART": f"{part}/{PARTS[name]}"})
         for part in range(1, PARTS[name] + 1)
     ]
 
@@ -118,7 +109,7 @@ def version(suite: Suite) -> str:
     )
     paths = (ROOT / name for name in sorted(listed.split("\0")))
     shared = [p for p in paths if p.is_file() and p.suffix != ".md" and p.name[:5] != "test_"]
-    return hashlib.sha256(b"".join(p.read_bytes() for p in [*shared, *suite.modules])).hexdigest()
+    return hashlib.sha256(b"".join(p.read_bytes() for p in [*shared, suite.module])).hexdigest()
 
 
 def run(suite: Suite) -> Result:
@@ -126,7 +117,7 @@ def run(suite: Suite) -> Result:
     began, files = time.monotonic(), version(suite)
     with suite.log.open("w") as log:
         status = subprocess.run(
-            [*command, "-m", suite.marker, *map(str, suite.modules)], cwd=ROOT,
+            [*command, "-m", suite.marker, str(suite.module)], cwd=ROOT,
             env={**os.environ, **TESTBED, **suite.environment},
             stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
         ).returncode  # fmt: skip

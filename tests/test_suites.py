@@ -20,7 +20,7 @@ def test_a_failure_stops_nothing_and_only_it_runs_again(
     def write(name: str, passes: bool) -> suites.Suite:
         module = tmp_path / f"test_{name}.py"
         module.write_text(MODULE.format(name=name, passes=passes))
-        return suites.Suite(name, [module], "not e2e")
+        return suites.Suite(name, module, "not e2e")
 
     both = [write("first", False), write("second", True)]
     monkeypatch.setattr(suites, "suites", lambda: both)
@@ -35,8 +35,8 @@ def test_a_failure_stops_nothing_and_only_it_runs_again(
 
 
 def test_every_module_is_a_suite() -> None:
-    alone = [suite.modules[0] for suite in suites.suites() if len(suite.modules) == 1]
-    assert [*dict.fromkeys(alone[1:])] == sorted((suites.ROOT / "tests/e2e").rglob("test_*.py"))
+    modules = [suite.module for suite in suites.suites()]
+    assert [*dict.fromkeys(modules[1:])] == sorted((suites.ROOT / "tests/e2e").rglob("test_*.py"))
 
 
 def test_the_parts_have_each_suite_once() -> None:

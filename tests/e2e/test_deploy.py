@@ -7,19 +7,11 @@ from tests.e2e.support import testbed as bed
 
 pytestmark = pytest.mark.el
 
-# The operations in which a run is killed.
-KILLED_AT = (
-    "Install packages",
-    "Start etcd",
-    "Configure Patroni",
-    "Create the stanza and the first backup",
-)
-
 
 @pytest.mark.long
 def test_a_deploy_completes_what_killed_deploys_have_begun() -> None:
     states.enter_bare()
-    for operation in KILLED_AT:
+    for operation in bed.FIRST_DEPLOY:
         bed.kill_at(operation, bed.command("deploy.py", "-y"))
     bed.deploy()
     assert bed.healthy()

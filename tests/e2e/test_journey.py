@@ -20,16 +20,21 @@ pytestmark = pytest.mark.long
 
 
 class Row(NamedTuple):
-    """The hosts of HAProxy and of the repository; without the latter, backups go to a bucket."""
+    """The hosts of HAProxy and of the repository; without the latter, backups go to a bucket.
+
+    + killed_at: operations of the first deploy
+    """
 
     haproxy: str = "haproxy"
     repository: str = "pgbackrest"
     transport: str = "ssh"
+    killed_at: tuple[str, ...] = ()
 
 
 ROWS = {
     "debian13-pg17": Row("pgbackrest"),
     "forky-pg19": Row("_nodes[:2]", repository=""),
+    "el8": Row(killed_at=bed.FIRST_DEPLOY),
     "el9": Row("_nodes[:2]", transport="tls"),
     "el10": Row(),
 }
@@ -49,6 +54,8 @@ def first_deploy():
         SHOP.describe(SHOP.nodes, haproxy=row.haproxy)
         SHOP.add_keys("main", SEAWEEDFS.keys)
     SHOP.configure(haproxy_virtual_ip=bed.VIRTUAL_IP)
+    for operation in row.killed_at:
+        SHOP.kill_at(operation, "deploy.py")
     SHOP.run("pgha deploy -y")
 
 

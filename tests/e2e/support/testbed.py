@@ -34,6 +34,13 @@ NODES = [name for name in HOSTS if name.startswith("node")]
 VIRTUAL_IP = virtual_ip(NAME)
 TARGET = control.testbed_target(NAME)
 SWITCHING = "switching over from"  # the pools are paused then
+# The operations in which a first deploy is killed.
+FIRST_DEPLOY = (
+    "Install packages",
+    "Start etcd",
+    "Configure Patroni",
+    "Create the stanza and the first backup",
+)
 STARTING = "Starting operation: "  # in pyinfra's log
 CURL = f"curl --silent --show-error --noproxy '*' --max-time 5 --cacert {CA_FILE}"
 
