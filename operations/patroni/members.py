@@ -254,7 +254,8 @@ def _read_member(node: Node) -> PatroniMember | None:
 
 
 def _is_promoted(node: Node) -> bool:
-    server = read(StoredVerifiers, **node.server, roles=SYSTEM_ROLES)  # the preflight has read this
+    # A deploy reads the same fact in its preflight, which saves a round trip here.
+    server = read(StoredVerifiers, **node.server, roles=SYSTEM_ROLES)
     return server is not None and not server["in_recovery"]
 
 
