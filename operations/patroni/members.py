@@ -256,9 +256,18 @@ def _read_member(node: Node) -> PatroniMember | None:
 def _is_promoted(node: Node) -> bool:
     # A deploy reads the same fact in its preflight, which saves a round trip here.
     server = read(StoredVerifiers, **node.server, roles=SYSTEM_ROLES)
-    return server is not None and not server["in_recovery"]
+    if server is not None:
+        return not server["in_recovery"]
+    # PostgreSQL may have no free connection. Patroni keeps its own one open.
+    status = _read_status(node)
+    return status is not None and status.is_leader and status.is_healthy
+
+
+def _read_status(node: Node) -> PatroniMember | None:
+    answers = read(PatroniStatus, urls={node.name: node.cluster.rest_url(node.host)})
+    return answers[0] if answers else None
 
 
 def _replayed_bytes(node: Node) -> int:
-    status = read(PatroniStatus, urls={node.name: node.cluster.rest_url(node.host)})
-    return (status[0].replayed if status else None) or 0
+    status = _read_status(node)
+    return (status.replayed if status else None) or 0

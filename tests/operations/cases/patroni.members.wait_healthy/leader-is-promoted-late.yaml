@@ -1,5 +1,6 @@
 facts:
   PatroniCluster: {node1: leader}
+  PatroniStatus: {node1: starting}
   StoredVerifiers:
     in turn:
       - null
