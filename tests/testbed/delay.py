@@ -38,7 +38,9 @@ packets = queue.SimpleQueue[tuple[float, bytes]]()
 def send() -> None:
     while True:
         due, packet = packets.get()
-        time.sleep(max(0, due - time.monotonic()))
+        # Even sleep(0) gives up the processor, which limits a busy machine to about 2 MB/s.
+        if (remaining := due - time.monotonic()) > 0:
+            time.sleep(remaining)
         with suppress(OSError):  # a test may have cut the network
             network.sendto(packet, (socket.inet_ntoa(packet[16:20]), 0))
 
