@@ -39,7 +39,7 @@ def require_return(old_boot: str) -> None:
     assert '"errors": []' in bed.on(VM, "cat /run/cloud-init/result.json")
     assert "ordering cycle" not in bed.on(VM, "journalctl -b -p warning _PID=1")
     assert bed.on(VM, "stat -c %U /dev/watchdog; sysctl -n vm.swappiness") == "postgres\n1"
-    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.EMULATED_REWIND)
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
     assert open_to_outsider(VM) == set()
 
 

@@ -12,6 +12,5 @@ SERVICE_BACK = 120
 FAILOVER = 120  # patroni_ttl is 20 s; the rest is for a slow machine
 REJOIN = 300
 FAR_REWIND = 900  # pg_rewind on three members, through the slow link between two sites
-EMULATED_REWIND = 900  # without KVM, the agents leave pg_rewind a third of the processor
 ARCHIVED = 120
 ALERT = 900  # some rules wait five minutes before their alert fires
