@@ -258,7 +258,7 @@ def _is_promoted(node: Node) -> bool:
     server = read(StoredVerifiers, **node.server, roles=SYSTEM_ROLES)
     if server is not None:
         return not server["in_recovery"]
-    # PostgreSQL may have no free connection. Patroni keeps its own one open.
+    # PostgreSQL may have no free connection. Patroni keeps its connection open.
     status = _read_status(node)
     return status is not None and status.is_leader and status.is_healthy
 

@@ -38,7 +38,7 @@ packets = queue.SimpleQueue[tuple[float, bytes]]()
 def send() -> None:
     while True:
         due, packet = packets.get()
-        # Even sleep(0) gives up the processor, which limits a busy machine to about 2 MB/s.
+        # Even sleep(0) gives up the processor, which slows the link on a busy machine.
         if (remaining := due - time.monotonic()) > 0:
             time.sleep(remaining)
         with suppress(OSError):  # a test may have cut the network
