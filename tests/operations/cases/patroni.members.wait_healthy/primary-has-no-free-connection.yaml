@@ -1,4 +1,4 @@
-# This deploy may be the one that raises max_connections.
+# The wait must not take ten minutes. A later step reports that PostgreSQL does not answer.
 facts:
   PatroniCluster: {node1: leader}
   PatroniStatus: {node1: leader}
