@@ -44,6 +44,22 @@ class Query(Fact[T]):
         return answer
 
 
+class LoginError(Fact[str]):
+    """Return why the superuser cannot open a session; "" if it can."""
+
+    default = str
+
+    @override
+    def command(self, psql: str, port: int) -> StringCommand:
+        return StringCommand("cd / &&", session.psql(psql, port), "-w -c '' 2>&1 || true")
+
+    @override
+    def process(self, output: list[str]) -> str:
+        # libpq begins with the socket, which matters only if the server has given no reason.
+        errors = (line for line in output if line.startswith("psql: "))
+        return next(errors, "").rpartition("FATAL:")[2].removeprefix("psql: error:").strip()
+
+
 class Verifiers(TypedDict):
     """`roles`: by name, "iterations:salt" and the hash of the verifier; None without a password."""
 

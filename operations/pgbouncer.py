@@ -11,7 +11,6 @@ from agents.findings.model import STALE_CHANNEL
 from facts.postgresql import Access, PoolerAccess
 from operations import Commands, operation, packages, postgresql
 from operations.util import files, services
-from operations.util.errors import refuse_or_skip
 from operations.util.files import File
 from operations.util.reading import read
 from pgha.cluster import Node
@@ -83,7 +82,7 @@ def grant_auth_query(node: Node) -> Commands:
     """
     access = read(PoolerAccess, **node.server)
     if access is None:
-        refuse_or_skip(*postgresql.NO_ANSWER)
+        postgresql.report_no_answer(node)
     elif access["in_recovery"]:
         host.noop("replicated from the primary")
     elif is_granted(access):

@@ -9,7 +9,6 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.postgresql import MonitoringRole
 from operations import Commands, operation, packages, pgbouncer, postgresql
 from operations.util import files, services
-from operations.util.errors import refuse_or_skip
 from operations.util.files import File
 from operations.util.reading import read
 from pgha import metrics
@@ -36,7 +35,7 @@ def create_role(node: Node) -> Commands:
     """
     role = read(MonitoringRole, **node.server)
     if role is None:
-        refuse_or_skip(*postgresql.NO_ANSWER)
+        postgresql.report_no_answer(node)
     elif role["in_recovery"]:
         host.noop("replicated from the primary")
     elif role["exists"]:

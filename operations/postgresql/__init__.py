@@ -5,13 +5,14 @@ The primary receives passwords as SCRAM verifiers, over its local socket.
 
 from collections.abc import Sequence
 
-from pyinfra import host
+from pyinfra import host, state
 from pyinfra.api import StringCommand
 
 from facts.archive import SwitchedWal
 from facts.patroni import PrimaryTimeline
-from facts.postgresql import StoredVerifiers, Verifiers
+from facts.postgresql import LoginError, StoredVerifiers, Verifiers
 from operations import Commands, operation, run
+from operations.util.errors import refuse_or_skip
 from operations.util.reading import read, read_if_up
 from operations.util.wait import look_at, wait_until
 from pgha.cluster import Cluster, Node
@@ -31,7 +32,6 @@ LOG_NOTHING = (
     "SET pg_stat_statements.track = 'none';",
 )
 SYSTEM_ROLES = ["postgres", "replicator", "rewind_user"]
-NO_ANSWER = ("PostgreSQL does not answer", "Look at `journalctl -u patroni` there.")
 # A replica that replays WAL at all is at most a second or two behind.
 REPLAYED_SECONDS = 120.0
 REPLAY_HINT = (
@@ -79,6 +79,15 @@ def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True
             for name in outdated(stored)
         ]
         yield sql(node, changes if has_replicas else ["SET synchronous_commit = local;", *changes])
+
+
+def report_no_answer(node: Node) -> None:
+    """Fail after a query without a result, and name the cause. A preview only notes it."""
+    problem, hint = "PostgreSQL does not answer", "Look at `journalctl -u patroni` there."
+    cause = read(LoginError, fresh=True, **node.server) if state.is_executing else ""
+    if "too many clients" in cause:
+        hint = 'See "The connections are used up" in docs/applications.md, then run this again.'
+    refuse_or_skip(f"{problem}: {cause}" if cause else problem, hint)
 
 
 def sql(node: Node, statements: Sequence[str]) -> StringCommand:

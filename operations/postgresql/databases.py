@@ -8,7 +8,6 @@ from pyinfra import state as pyinfra_state
 
 from facts.databases import ServerObjects, StatementError
 from operations import Commands, operation, pools, postgresql, record, run
-from operations.util.errors import refuse_or_skip
 from operations.util.reading import read
 from operations.util.run_state import per_run
 from operations.util.screen import say
@@ -51,7 +50,7 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
         wanted = wanted.without_absent()
     state = _read(node, wanted, applied)
     if state is None:
-        refuse_or_skip(*postgresql.NO_ANSWER)
+        postgresql.report_no_answer(node)
         return
     if state["in_recovery"]:
         host.noop("replicated from the primary")

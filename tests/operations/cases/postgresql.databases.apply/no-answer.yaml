@@ -1,5 +1,6 @@
 facts:
   ServerObjects: null
+  LoginError: ''
 refuses:
 - 'node1: PostgreSQL does not answer'
 - Look at `journalctl -u patroni` there.
