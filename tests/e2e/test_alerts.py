@@ -112,6 +112,7 @@ def test_alerts_about_hosts_and_etcd() -> None:
             sensitive_rules(
                 MemoryLow=("0.05", f"{free_memory - 0.04}"),
                 DiskAlmostFull=("0.05", f"{free_disk - 0.005}"),
+                DiskFillsUp=("0.4", "1"),
                 EtcdAlmostFull=("0.8", "0.002"),
                 EtcdDiskSlow=("[5m]", "[10m]"),
             )

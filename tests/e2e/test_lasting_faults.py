@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from chaos.catalogue import FAULTS
+from chaos.fixtures import FILLER
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.prometheus import firing, wait_for
@@ -36,10 +37,14 @@ LASTING = {
     "etcd-and-a-replica-lost": "NoPrimary",
     "two-hosts-killed": "NoPrimary",
     "haproxy-host-killed": "HostDown",
-    "wal-disk-full": "ReplicaNotStreaming",  # the small disk is a tmpfs, without DiskAlmostFull
+    "wal-disk-full": "DiskAlmostFull",
 }
-
-
+# These would end by themselves: the first by a timer, the second when pgha frees its reserve.
+PROLONG = {
+    "etcd-member-lost": "systemctl stop pgha-drill.timer",
+    "wal-disk-full": f"systemd-run --quiet --collect sh -c 'while test -e {FILLER}; do"
+    f" dd if=/dev/zero of={FILLER} bs=64k oflag=append conv=notrunc,nocreat; sleep 1; done'",
+}
 FAULTS_BY_ALERT = [
     [n for n in LASTING if LASTING[n] == each] for each in sorted({*LASTING.values()})
 ]
@@ -55,8 +60,8 @@ def test_a_lasting_fault_is_reported(name: str, capsys: pytest.CaptureFixture[st
     started = time.monotonic()
     try:
         fault.inject(bed.TARGET, hosts)
-        if name == "etcd-member-lost":  # a timer would end it after a minute
-            bed.on(hosts[0], "systemctl stop pgha-drill.timer")
+        if name in PROLONG:
+            bed.on(hosts[0], PROLONG[name])
         wait_for(alert)
         with capsys.disabled():
             print(f"\n{name}: {alert} after {time.monotonic() - started:.0f} s")

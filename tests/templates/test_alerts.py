@@ -84,6 +84,19 @@ def test_what_the_gate_reports_raises_an_alert(alert, series, time, tmp_path) ->
     assert run(tmp_path, {**healthy, series: (1, 1)}, {"0m": [], time: [alert]}, minutes=1) == ""
 
 
+@pytest.mark.parametrize(
+    ("mountpoint", "of", "early", "late"),
+    [
+        ("/var/lib/etcd/pgha", "space", ["DiskFillsUp"], ["DiskAlmostFull", "DiskFillsUp"]),
+        ("/var/lib/etcd/pgha", "inodes", [], ["DiskAlmostFull"]),
+        ("/data", "space", [], []),  # the exporter's own values count
+    ],
+)
+def test_a_disk_that_the_exporter_does_not_measure(mountpoint, of, early, late, tmp_path) -> None:
+    disk = {f'pgha_disk_free_ratio{{host="node1", mountpoint="{mountpoint}", of="{of}"}}': (1, 0)}
+    assert run(tmp_path, {**QUIET, **disk}, {"5d": [], "9d": early, "9d20h": late}) == ""
+
+
 def test_no_alert_fires_for_a_healthy_cluster(tmp_path: Path) -> None:
     assert run(tmp_path, QUIET, {"1d": [], "5d": [], "9d": []}) == ""
 
