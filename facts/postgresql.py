@@ -55,7 +55,7 @@ class LoginError(Fact[str]):
 
     @override
     def process(self, output: list[str]) -> str:
-        # libpq begins with the socket, which matters only if the server has given no reason.
+        # Prefer the server's own message. Without one, keep libpq's, which names the socket.
         errors = (line for line in output if line.startswith("psql: "))
         return next(errors, "").rpartition("FATAL:")[2].removeprefix("psql: error:").strip()
 
