@@ -107,7 +107,7 @@ MONITORED = State("monitored", bed.deploy, DEPLOYED, {"PGHA_MONITORING": "1"})
 # The inventory lacks this parameter, so the cluster has drifted.
 LOGICAL = State("logical", _deploy_logical, DEPLOYED)
 # PostgreSQL 17 with nothing but Debian's packages; the same with those of PGDG.
-PG17 = State("pg17", _deploy_17, is_bare=True)
+PG17 = State("pg17", _deploy_17, None, {"PGHA_SHARED": "1"}, is_bare=True)
 PG17_OF_PGDG = State("pg17-of-pgdg", _deploy_17_of_pgdg, is_bare=True)
 # Each host had another firewall before, or none.
 FIREWALLS = State("firewalls", _deploy_with_firewalls, None, {"PGHA_SHARED": "1"}, is_bare=True)

@@ -232,8 +232,9 @@ def sql(node: str, query: str, timeout: float = deadlines.COMMAND) -> str:
 
 def connect(port: int, **options: Any) -> psycopg.Connection[tuple[Any, ...]]:
     """Return a connection of the application through HAProxy that verifies the server."""
+    proxy = next(host for host in HOSTS.values() if "haproxy" in host.groups)
     defaults: dict[str, Any] = {
-        "host": HOSTS["haproxy"].address, "port": port, "user": "app", "dbname": "app",
+        "host": proxy.address, "port": port, "user": "app", "dbname": "app",
         "password": secrets()["app"], "connect_timeout": 5, "sslmode": "verify-full",
         "sslrootcert": str(control.ca_file(NAME)),
     }  # fmt: skip

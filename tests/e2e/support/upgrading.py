@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -42,8 +43,9 @@ apt-get -qq update
 
 def publish_updates(*names: str) -> None:
     """Offer every host a security update of those packages that it has."""
-    for host in bed.HOSTS:
-        bed.on(host, PUBLISH.format(names=" ".join(names)), timeout=deadlines.INSTALL)
+    publish = PUBLISH.format(names=" ".join(names))
+    with ThreadPoolExecutor() as pool:
+        [*pool.map(lambda host: bed.on(host, publish, timeout=deadlines.INSTALL), bed.HOSTS)]
 
 
 def change_settings(**changes: object) -> None:

@@ -1,4 +1,4 @@
-"""`pgha upgrade` under write load."""
+"""`pgha upgrade` under write load, on database hosts that also run HAProxy."""
 
 import threading
 from collections.abc import Iterator
@@ -69,12 +69,12 @@ def test_from_debians_packages_to_those_of_pgdg() -> None:
 def test_pooled_clients_see_no_error() -> None:
     publish_updates(*BEHIND_THE_POOLS)
     assert "security updates: " in pgha("check")
-    timeline, pooler = bed.TARGET.timeline(), started("haproxy", "pgbouncer")
+    timeline, pooler = bed.TARGET.timeline(), started("node1", "pgbouncer")
     with writing() as clients, pooled_reads() as read_errors:
         output = pgha("upgrade", "-y")
     assert clients.pooled_errors == read_errors == []
     assert bed.TARGET.timeline() == timeline + 1, "there is one switchover"
-    assert started("haproxy", "pgbouncer") == pooler
+    assert started("node1", "pgbouncer") == pooler
     assert "no security update is pending" in output
     assert "uses replaced files" in output
 
@@ -89,7 +89,7 @@ def test_it_refuses_to_start_on_a_cluster_that_is_not_ready() -> None:
     for unit, command, refusal in (
         ("patroni", "upgrade", f": {replica} is unreachable"),
         ("patroni", f"reboot {other}", f" while {replica} is down"),
-        ("etcd", "reboot haproxy2", f": etcd on {replica}"),
+        ("etcd", "reboot pgbackrest", f": etcd on {replica}"),
     ):
         bed.on(replica, f"systemctl stop {unit}")
         output = pgha(*command.split(), "-y", status=1)
@@ -101,7 +101,7 @@ def test_it_refuses_to_start_on_a_cluster_that_is_not_ready() -> None:
 STEPS = (
     "Download updates", "Install updates", "Move pooled reads", "Restart services",
     "Route reads to all replicas", "Switch over", bed.SWITCHING, "== node3: etcd",
-    "== haproxy: HAProxy",
+    "== node1: HAProxy",
 )  # fmt: skip
 
 
@@ -118,4 +118,4 @@ def test_the_same_command_continues_a_killed_upgrade() -> None:
     for host in bed.HOSTS:
         bed.on(host, "apt-mark unhold $(apt-mark showhold)")
     assert "is up to date" in pgha("upgrade")
-    assert "DRAIN" not in bed.on("haproxy", "curl -s '127.0.0.1:7000/;csv' | grep ^ro_replicas")
+    assert "DRAIN" not in bed.on("node1", "curl -s '127.0.0.1:7000/;csv' | grep ^ro_replicas")
