@@ -1,4 +1,7 @@
-"""A clone of the cluster on other hosts, restored from a repository that it cannot write to."""
+"""A clone of the cluster on other hosts, restored from a repository that it cannot write to.
+
+Each test continues with the clone that the one before has left.
+"""
 
 import json
 import os
@@ -29,10 +32,16 @@ HOSTS: dict[str, Host] = {host.name: host for host in hosts(CLONE, NODES)}
 # The repository host's address in the clone's network. Testbeds cannot reach each other otherwise.
 REPOSITORY = f"{SUBNETS[CLONE]}.90"
 READER = "/var/lib/pgha-reader"
+CRON = page({"app": {}}, {"app": {"owner": "app", "extensions": ["pg_cron"]}})
+PSQL = "cd / && runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 app -c"
+# Nothing listens at the publisher's address.
+SUBSCRIBE = """CREATE SUBSCRIPTION taken CONNECTION 'host=127.0.0.1 port=9' PUBLICATION all_of_it
+    WITH (connect = false, slot_name = 'of_the_cluster');
+ALTER SUBSCRIPTION taken ENABLE"""
 
 
 def command(*arguments: str) -> list[str]:
-    return bed.command(*arguments, "--data", "cluster_name=copy")
+    return bed.command(*arguments, "--data", "cluster_name=copy", *CRON)
 
 
 def pyinfra(*arguments: str) -> bed.Run:
@@ -58,6 +67,20 @@ def on_clone(shell: str) -> str:
         ["docker", "exec", HOSTS["node1"].container, "bash", "-c", shell],
         check=True, capture_output=True, text=True, timeout=deadlines.COMMAND,
     ).stdout.strip()  # fmt: skip
+
+
+def in_clone(sql: str) -> str:
+    return on_clone(f'{PSQL} "{sql}"')
+
+
+def in_source(sql: str) -> str:
+    return bed.sql(bed.primary(), f"\\c app\n{sql}")
+
+
+def schedule(table: str) -> str:
+    """Return SQL for a table to which pg_cron adds a row every second."""
+    job = f"cron.schedule('1 second', 'INSERT INTO {table} DEFAULT VALUES')"
+    return f"CREATE TABLE {table} (at timestamptz DEFAULT now()); SELECT {job}"
 
 
 def clone_key() -> str:
@@ -126,8 +149,10 @@ def test_only_hosts_in_clone_readers_can_read_the_repository(cluster: None, clon
 def test_a_clone_has_the_rows_of_its_target_and_does_not_change_the_source(
     cluster: None, clone: None
 ) -> None:
-    bed.deploy(*clone_readers())
-    assert bed.deploy(*clone_readers()).changes == []
+    bed.deploy(*clone_readers(), *CRON)
+    assert bed.deploy(*clone_readers(), *CRON).changes == []
+    in_source(f"{SUBSCRIBE}; {schedule('mails')}")
+    bed.wait_until("a run of the job", lambda: in_source("TABLE mails"))
     with writing() as writers:
         target, by_then = target_between_writes(writers)
     fail_over()
@@ -142,6 +167,7 @@ def test_a_clone_has_the_rows_of_its_target_and_does_not_change_the_source(
     assert "cluster copy was not confirmed" in refused.stderr
     run = pyinfra("day2/clone.py", "-y", *options, "--data", "confirm=copy")
     assert run.code == 0, run.stderr[-6000:]
+    assert "job 1 in app" in run.stdout
     with connect(clone_password()) as connection:
         rows = {row for (row,) in connection.execute("SELECT id FROM written")}
     assert rows == by_then
@@ -155,6 +181,18 @@ def test_a_clone_has_the_rows_of_its_target_and_does_not_change_the_source(
     assert timelines == {path.split("/")[-1][:8] for path in files if path.startswith("archive")}
 
 
+def test_a_clone_does_not_consume_the_slot_of_a_subscription(clone: None) -> None:
+    assert in_clone("SELECT subname, subenabled FROM pg_subscription") == "taken|f"
+
+
+def test_jobs_of_pg_cron_do_not_run_in_a_clone(clone: None) -> None:
+    in_clone(schedule("ticks"))
+    bed.wait_until("a new job to run", lambda: in_clone("TABLE ticks OFFSET 2"))
+    mails = in_clone("TABLE mails").splitlines()
+    assert mails
+    assert set(mails) <= set(in_source("TABLE mails").splitlines())
+
+
 def test_a_clone_is_healthy_and_independent(cluster: None, clone: None) -> None:
     run = pyinfra("verify.py", "-y")
     assert run.code == 0, run.stdout + run.stderr
@@ -163,36 +201,8 @@ def test_a_clone_is_healthy_and_independent(cluster: None, clone: None) -> None:
     assert again.changes == []
 
 
-@pytest.fixture
-def subscribed(cluster: None) -> Iterator[None]:
-    """The cluster has an enabled subscription; nothing listens at the publisher's address."""
-    psql = "cd / && psql -XAtq -v ON_ERROR_STOP=1 app -c"
-    options = "connect = false, slot_name = 'of_the_cluster'"
-    bed.on(bed.primary(), f'{psql} "CREATE SUBSCRIPTION taken CONNECTION \'host=127.0.0.1 port=9\''
-           f' PUBLICATION all_of_it WITH ({options})" -c "ALTER SUBSCRIPTION taken ENABLE"',
-           user="postgres")  # fmt: skip
-    yield
-    bed.on(bed.primary(), f'{psql} "ALTER SUBSCRIPTION taken DISABLE" -c "ALTER SUBSCRIPTION taken'
-           ' SET (slot_name = NONE)" -c "DROP SUBSCRIPTION taken"', user="postgres")  # fmt: skip
-
-
-def test_a_clone_can_be_refreshed_and_restored_from_its_own_repository(
-    cluster: None, clone: None, subscribed: None
-) -> None:
-    with bed.connect(bed.RW) as connection:
-        connection.execute("CREATE TABLE IF NOT EXISTS later (at timestamptz)")
-        connection.execute("INSERT INTO later VALUES (now())")
-    archive_wal()
-    options = ("--data", "target=latest", *clone_source(), "--data", "confirm=copy")
-    run = pyinfra("day2/clone.py", "-y", *options)
-    assert run.code == 0, run.stderr[-6000:]
+def test_a_clone_can_be_restored_from_its_own_repository(cluster: None, clone: None) -> None:
     with connect(clone_password()) as connection:
-        assert connection.execute("SELECT count(*) FROM later").fetchone() == (1,)
-        enabled = connection.execute("SELECT subname, subenabled FROM pg_subscription").fetchall()
-        assert enabled == [("taken", False)], (
-            "a clone must not consume the source's replication slot"
-        )
-        # The clone's own repository can restore it, too.
         connection.execute("CREATE TABLE of_the_clone ()")
         connection.commit()
         now = datetime.now(UTC).isoformat(" ", "microseconds")
@@ -203,7 +213,9 @@ def test_a_clone_can_be_refreshed_and_restored_from_its_own_repository(
         assert connection.execute("SELECT count(*) FROM of_the_clone").fetchone() == (0,)
 
 
-def test_a_killed_clone_run_can_be_continued_and_undone(cluster: None, clone: None) -> None:
+def test_a_killed_refresh_can_be_continued_and_undone(cluster: None, clone: None) -> None:
+    in_source("CREATE TABLE later AS SELECT 7")
+    archive_wal()
     with connect(clone_password()) as connection:
         connection.execute("CREATE TABLE before_it ()")
     options = (*clone_source(), "--data", "confirm=copy")
@@ -223,7 +235,7 @@ def test_a_killed_clone_run_can_be_continued_and_undone(cluster: None, clone: No
         with connect(clone_password()) as connection:
             return connection.execute("SELECT to_regclass(%s)", (table,)).fetchone() != (None,)
 
-    assert (has("before_it"), has("later")) == (False, True)
+    assert (has("before_it"), in_clone("TABLE later")) == (False, "7")
     stamp = on_clone("ls -d /data/pgdata.before-* | tail -n 1").rpartition("-")[2]
     run = pyinfra(UNDO, "-y", "--data", f"target={stamp}", *options)
     assert run.code == 0, run.stderr[-6000:]
@@ -233,37 +245,7 @@ def test_a_killed_clone_run_can_be_continued_and_undone(cluster: None, clone: No
     assert again.changes == []
 
 
-def test_jobs_of_pg_cron_do_not_run_in_a_clone(cluster: None, clone: None) -> None:
-    cron = page({"app": {}}, {"app": {"extensions": ["pg_cron"]}})
-    psql = "cd / && runuser -u postgres -- psql -XAtq -v ON_ERROR_STOP=1 app -c"
-
-    def on_original(sql: str) -> str:
-        return bed.on(bed.primary(), f'{psql} "{sql}"')
-
-    def schedule(table: str) -> str:
-        job = f"cron.schedule('1 second', 'INSERT INTO {table} DEFAULT VALUES')"
-        return f"CREATE TABLE {table} (at timestamptz DEFAULT now()); SELECT {job}"
-
-    bed.deploy(*clone_readers(), *cron)
-    assert pyinfra("deploy.py", "-y", *clone_source(), *cron).code == 0
-    on_original(schedule("mails"))
-    bed.wait_until("a run of the job", lambda: on_original("TABLE mails"))
-    archive_wal()
-    options = ("--data", "target=latest", *clone_source(), "--data", "confirm=copy")
-    run = pyinfra("day2/clone.py", "-y", *options, *cron)
-    assert run.code == 0, run.stderr[-6000:]
-    assert "job 1 in app" in run.stdout
-    on_clone(f'{psql} "{schedule("ticks")}"')
-    bed.wait_until("a new job to run", lambda: on_clone(f'{psql} "TABLE ticks OFFSET 2"'))
-    mails = on_clone(f'{psql} "TABLE mails"').splitlines()
-    assert mails
-    assert set(mails) <= set(on_original("TABLE mails").splitlines())
-    on_clone(f'{psql} "DROP EXTENSION pg_cron"')
-    on_original("DROP EXTENSION pg_cron; DROP TABLE mails")
-
-
 def test_a_reader_cannot_write_to_the_repository(cluster: None, clone: None) -> None:
-    bed.deploy(*clone_readers())
     as_reader = "runuser -u pgha-reader --"
     file = "/data/pgbackrest/archive/pgha/archive.info"
     assert bed.on("pgbackrest", f"{as_reader} head -c 4 {file} | wc -c") == "4"
@@ -282,11 +264,11 @@ def test_a_reader_cannot_write_to_the_repository(cluster: None, clone: None) -> 
 
 
 def test_a_removed_reader_loses_access(cluster: None, clone: None) -> None:
-    bed.deploy()
+    bed.deploy(*CRON)
     assert (
         bed.on("pgbackrest", f"ls -d {READER} 2>/dev/null; getent passwd pgha-reader; true") == ""
     )
     run = pyinfra("day2/clone.py", "--dry", "--data", "target=latest", *clone_source())
     assert run.code != 0
     assert "node1 cannot read backups of pgha" in run.stderr
-    assert bed.deploy().changes == []
+    assert bed.deploy(*CRON).changes == []
