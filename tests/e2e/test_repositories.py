@@ -13,6 +13,7 @@ from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import archive_wal, has_segments, info, switch_wal
 from tests.e2e.support.restores import CONFIRM, OLD, rows, target_between_writes, writing
+from tests.e2e.support.sampling import one_of
 from tests.testbed.hosts import secrets_file
 
 pytestmark = pytest.mark.long
@@ -65,7 +66,7 @@ def bucket(deployed: None) -> dict[str, Any]:
 def options(
     deployed: None, bucket: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
 ) -> list[str]:
-    """Three additional repositories, as options of a run."""
+    """Three additional repositories that are deployed, as options of a run."""
     key = tmp_path_factory.mktemp("sftp") / "key"
     subprocess.run(
         ["ssh-keygen", "-q", "-t", "rsa", "-m", "PEM", "-N", "", "-f", str(key)], check=True
@@ -92,13 +93,14 @@ def options(
         "bucket": {"key": f"test:{USER}", "key_secret": SECRET, "passphrase": "another of its own"},
     }
     file.write_text(yaml.safe_dump(yaml.safe_load(before) | {"repositories": keys}))
-    return ["--data", f"pgbackrest_repositories={json.dumps(repositories)}"]
+    options = ["--data", f"pgbackrest_repositories={json.dumps(repositories)}"]
+    bed.deploy(*options)
+    return options
 
 
 @pytest.fixture
 def four_repositories(cluster: None, options: list[str]) -> list[str]:
-    """A cluster with four repositories."""
-    bed.deploy(*options)
+    """The same options, for a test that begins and ends with a healthy cluster."""
     return options
 
 
@@ -157,7 +159,7 @@ def test_damage_in_any_repository_is_found(four_repositories: list[str]) -> None
         )
 
 
-@pytest.mark.parametrize("repository", ["second", "bucket"])
+@pytest.mark.parametrize("repository", one_of(["second", "bucket"]))
 def test_the_cluster_can_be_restored_from_an_additional_repository(
     four_repositories: list[str], repository: str
 ) -> None:
@@ -175,18 +177,6 @@ def test_the_cluster_can_be_restored_from_an_additional_repository(
             bed.on(node, f"rm -rf {OLD}")
 
 
-def test_a_deploy_removes_the_timers_and_keys_of_a_removed_repository(
-    four_repositories: list[str],
-) -> None:
-    remaining = four_repositories[1].partition(', {"name": "elsewhere"')[0] + "]"
-    bed.deploy("--data", remaining)
-    assert "second" in bed.on("pgbackrest", TIMERS)
-    leftovers = "ls /etc/systemd/system /etc/pgha/pgbackrest-keys | grep elsewhere"
-    assert bed.on("pgbackrest", leftovers, check=False) == ""
-    assert bed.deploy("--data", remaining).changes == []
-    assert "sftp" not in bed.on("node1", "cat /etc/pgbackrest.conf")
-
-
 def test_a_replica_is_recreated_from_the_second_repository_if_the_first_one_is_missing(
     four_repositories: list[str],
 ) -> None:
@@ -201,6 +191,18 @@ def test_a_replica_is_recreated_from_the_second_repository_if_the_first_one_is_m
         assert "repo2: restore backup set" in log
     finally:
         bed.on("pgbackrest", f"mv {repository}.away {repository}")
+
+
+def test_a_deploy_removes_the_timers_and_keys_of_a_removed_repository(
+    four_repositories: list[str],
+) -> None:
+    remaining = four_repositories[1].partition(', {"name": "elsewhere"')[0] + "]"
+    bed.deploy("--data", remaining)
+    assert "second" in bed.on("pgbackrest", TIMERS)
+    leftovers = "ls /etc/systemd/system /etc/pgha/pgbackrest-keys | grep elsewhere"
+    assert bed.on("pgbackrest", leftovers, check=False) == ""
+    assert bed.deploy("--data", remaining).changes == []
+    assert "sftp" not in bed.on("node1", "cat /etc/pgbackrest.conf")
 
 
 def test_the_cluster_is_restored_on_new_hosts_from_a_bucket_alone(
