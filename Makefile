@@ -86,7 +86,7 @@ BACKUP_TESTS := $(patsubst %,tests/e2e/test_%.py,accidents backup backup_access 
 ADOPT_TESTS := tests/e2e/test_adopt.py tests/e2e/test_adopt_patroni.py
 MOVE_TESTS := tests/e2e/test_import.py $(ADOPT_TESTS)
 ALERT_TESTS := $(patsubst %,tests/e2e/test_%.py,monitoring alerts lasting_faults applications damage)
-LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py
+LIFECYCLE_TESTS := tests/e2e/test_lifecycle.py tests/e2e/test_lifecycle_end.py
 
 short: export PGHA_TESTBED = pgha-test
 short: .venv/ready  ## deploy containers, and take one short way through every procedure

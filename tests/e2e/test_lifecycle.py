@@ -1,37 +1,29 @@
-"""The life of a cluster: it starts on one host, grows to five, shrinks, and is destroyed.
+"""A cluster starts on one host, grows to five, and shrinks to three.
 
 Each test continues with the cluster that the one before has left.
 """
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import pytest
 
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.documentation import printed
 from tests.e2e.support.folder import Folder, writing
+from tests.e2e.support.lifecycle import (
+    PROXIES,
+    changes,
+    deploy,
+    etcd_members,
+    is_stable,
+    require_forgotten,
+    require_settled,
+    survey,
+)
 from tests.e2e.support.sampling import sample
 
 pytestmark = pytest.mark.long
-
-PROXIES = {"haproxy": "haproxy haproxy2", "pgbackrest": "pgbackrest"}
-# What a host has, except for logs, caches, and the state of systemd and the package manager.
-SURVEY = """
-{ dpkg-query -W -f '${Package}\\n' || rpm -qa --qf '%{NAME}\\n'; } 2>/dev/null | sed 's/^/package /'
-dpkg-divert --list; apt-mark showhold
-cut -d : -f 1 /etc/passwd | sed 's/^/user /'; cut -d : -f 1 /etc/group | sed 's/^/group /'
-systemctl list-unit-files --no-legend | awk '$2 != "transient" { print "unit", $1, $2 }'
-systemctl list-units --failed --no-legend
-ss -Hlnt | awk '$4 !~ /^127.0.0.11:/ { print "port", $4 }'; ip -o -4 address | awk '{ print $4 }'
-find /etc /usr/local /data /root /var/lib /var/spool /var/log /run/pgha* 2>/dev/null | grep -vE \\
-  '^/var/(lib/(apt|dpkg|systemd|ucf|rpm|dnf)|log/(apt|journal|dpkg|alternatives|dnf|hawkey))'
-"""
-
-
-def survey(host: str) -> set[str]:
-    return {*bed.on(host, SURVEY, check=False).splitlines()}
 
 
 @pytest.fixture(scope="module")
@@ -49,47 +41,11 @@ def folder(bare: object, tmp_path_factory: pytest.TempPathFactory) -> Iterator[F
     print(cluster.inventory.read_text())
 
 
-def changes(bare: dict[str, set[str]], host: str) -> list[str]:
-    """Return what a host has gained or lost since before the first deploy."""
-    return sorted(survey(host) ^ bare[host])
-
-
-def etcd_members(host: str) -> list[str]:
-    """Return the names of etcd's members, all of which have a vote."""
-    rows = [row.split(", ") for row in bed.on(host, f"{bed.ETCDCTL} member list").splitlines()]
-    assert {row[-1] for row in rows} == {"false"}, "a learner is left"
-    return sorted(row[2] for row in rows)
-
-
-def deploy(folder: Folder) -> str:
-    """Return the output of a deploy, which its preview has predicted."""
-    preview, output = folder.run("pgha plan"), folder.run("pgha deploy")
-    assert ("would change nothing" in preview) == ("changed nothing" in output)
-    return output
-
-
 def refusal(folder: Folder) -> str:
     """Return the error with which both a deploy and its preview end."""
     preview, error = (folder.refused(f"pgha {c}").split("Error:")[1] for c in ("plan", "deploy"))
     assert preview.splitlines()[:2] == error.splitlines()[:2]
     return error
-
-
-def require_settled(folder: Folder) -> None:
-    """Require that all checks pass, and that a deploy changes nothing."""
-    bed.wait_until("all checks", lambda: folder.shell("pgha check").returncode == 0, 120)
-    assert "This deploy changed nothing." in deploy(folder)
-
-
-def require_forgotten(folder: Folder, host: str, *staying: str) -> None:
-    """Require that no firewall, login rule or slot of the hosts that stay is for a host."""
-    files = "/etc/patroni /etc/haproxy /etc/pgha /etc/pgbackrest.conf ~postgres/.ssh"
-    files += " /data/pgdata/pg_hba.conf /usr/local/sbin/pgha-firewall"
-    mentions = f"grep -rlw {bed.HOSTS[host].address} {files}"
-    for name in staying:
-        assert bed.on(name, mentions, check=False) == "", name
-        if name in bed.NODES:
-            assert host not in bed.sql(name, "SELECT slot_name FROM pg_replication_slots").split()
 
 
 # --- one host ---------------------------------------------------------------------------------
@@ -191,15 +147,6 @@ REMOVAL = (
 )  # fmt: skip
 
 
-def is_stable(names: Sequence[str] = ("node1", "node2", "node3")) -> bool:
-    """Return whether some hosts are healthy, and there is a primary that answers."""
-    members = bed.members()
-    states = {members.get(name, {}).get("state") for name in names}
-    leaders = [name for name, member in members.items() if member["role"] == "leader"]
-    answers = any(bed.on(name, "echo up", check=False) for name in leaders)
-    return answers and states <= {"running", "streaming"}
-
-
 def test_two_hosts_with_the_primary_leave_although_steps_are_killed(
     folder: Folder, bare: dict[str, set[str]]
 ) -> None:
@@ -221,98 +168,3 @@ def test_two_hosts_with_the_primary_leave_although_steps_are_killed(
         assert changes(bare, host) == []
     assert "30min" in folder.run("pgha patronictl show-config | grep ^member_slots_ttl")
     require_settled(folder)
-
-
-def test_an_haproxy_host_leaves_with_the_virtual_ip(
-    folder: Folder, bare: dict[str, set[str]]
-) -> None:
-    (holder,) = (n for n in ("haproxy", "haproxy2") if bed.VIRTUAL_IP in bed.on(n, "ip address"))
-    with writing(folder, bed.VIRTUAL_IP):
-        assert "Its line in inventory.py is deleted" in folder.run(f"pgha remove {holder} -y")
-    require_forgotten(folder, holder, "node1", "node2", "node3")
-    assert changes(bare, holder) == []
-
-
-def test_a_lost_primary_leaves_and_the_repository_host_joins_etcd(
-    folder: Folder, bare: dict[str, set[str]]
-) -> None:
-    if folder.primary() != "node3":
-        folder.run("pgha switchover node3")
-    remove = printed("hosts", "pgha remove node3").strip()
-    assert "`etcd = etcd + pgbackrest`" in folder.refused(remove)
-    listed = f"{folder.inventory.read_text()}etcd = etcd + pgbackrest\n"
-    folder.inventory.write_text(listed)
-    with writing(folder, bed.VIRTUAL_IP):
-        bed.docker("kill", bed.container("node3"))
-        bed.wait_until("a failover", lambda: is_stable(["node1", "node2"]), deadlines.FAILOVER)
-        assert "It was unreachable" in folder.run(f"{remove} -y")
-    assert etcd_members("node1") == ["node1", "node2", "pgbackrest"]
-    require_forgotten(folder, "node3", "node1", "node2", "pgbackrest")
-    # It returns with its old disk.
-    bed.docker("start", bed.container("node3"))
-    bed.wait_until("SSH", lambda: bed.on("node3", "ss -Hlnt sport 22", check=False))
-    require_settled(folder)
-    folder.inventory.write_text(listed)
-    folder.run(f"{remove} -y")
-    assert changes(bare, "node3") == []
-
-
-def test_the_primary_leaves_without_an_error_for_pooled_clients(folder: Folder) -> None:
-    primary = folder.primary()
-    other = "node1" if primary == "node2" else "node2"
-    folder.inventory.write_text(folder.inventory.read_text().replace("etcd + pgbackrest", "etcd"))
-    with writing(folder, bed.VIRTUAL_IP) as writes:
-        output = folder.run(f"pgha remove {primary} -y")
-    assert writes.errors == []
-    assert "takes pgbackrest" in output
-    assert etcd_members(other) == [other]
-    assert "This cluster is not highly available" in output
-    require_settled(folder)
-
-
-# --- destroying -------------------------------------------------------------------------------
-
-DESTRUCTION = (
-    "Stop HAProxy, monitoring", "Stop PostgreSQL", "Set the backups aside", "Delete the data",
-    "Remove the firewall rules", "Remove the files of the services", "Remove the packages",
-    "Remove the users",
-)  # fmt: skip
-
-
-def test_destroy_leaves_only_the_backups_although_steps_are_killed(
-    folder: Folder, bare: dict[str, set[str]]
-) -> None:
-    assert "was not confirmed" in folder.refused("pgha destroy")
-    assert "was not confirmed" in folder.refused("pgha destroy --delete-backups --confirm pgha")
-    assert "which is reachable" in folder.refused("pgha destroy --exclude pgbackrest")
-    folder.sql("INSERT INTO orders VALUES (8)")
-    for operation in sample(DESTRUCTION, always=["Set the backups aside", "Delete the data"]):
-        folder.kill_at(operation, "day2/destroy.py", "confirm=pgha")
-    assert "The backups stay in /data/pgbackrest/destroyed-" in folder.run(
-        "pgha destroy --confirm pgha"
-    )
-    for host in bed.HOSTS:
-        left = [line for line in changes(bare, host) if not line.startswith("/data")]
-        assert left == (["group postgres", "user postgres"] if host == "pgbackrest" else []), host
-
-
-def test_a_deploy_follows_a_destroy(folder: Folder) -> None:
-    deploy(folder)
-    assert folder.sql("SELECT count(*) FROM pg_tables WHERE tablename = 'orders'") == "0"
-    folder.run("pgha destroy --confirm pgha")
-
-
-def test_the_backups_of_a_destroyed_cluster_have_its_last_commit(folder: Folder) -> None:
-    oldest = bed.on("pgbackrest", "cd /data/pgbackrest && ls -d destroyed-* | head -n 1")
-    move = re.sub(r"destroyed-\w+", oldest, printed("leaving", "sudo -u postgres mv"))
-    bed.on("pgbackrest", move)
-    folder.run(printed("leaving", "--bootstrap empty").strip() + " --confirm pgha")
-    assert folder.sql("SELECT sum(id) FROM orders") == "15"
-
-
-def test_destroy_deletes_the_backups_if_told_twice(
-    folder: Folder, bare: dict[str, set[str]]
-) -> None:
-    folder.run('pgha destroy --delete-backups --confirm "pgha and its backups"')
-    for host in bed.HOSTS:
-        assert changes(bare, host) == [], host
