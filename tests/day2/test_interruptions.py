@@ -13,7 +13,7 @@ from tests.support.matrix import USES, Condition, run_cell
 
 TASKS = (
     "restore", "clone", "upgrade", "upgrade --major", "upgrade --keep", "upgrade --undo", "remove",
-    "destroy",
+    "destroy", "adopt", "adopt --undo",
 )  # fmt: skip
 
 
@@ -36,4 +36,5 @@ def test_the_same_command_continues(task, secrets_file, tmp_path):
 
 def result(state):
     moved = {host: len(paths) for host, paths in state["moved"].items()}
-    return bool(state["primary"]), {*state["stopped"]}, state["versions"], state["upgrade"], moved
+    progress = [state[name] for name in ("versions", "upgrade", "adoption")]
+    return bool(state["primary"]), {*state["stopped"]}, progress, moved

@@ -19,7 +19,6 @@ from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.databases import page
 from tests.e2e.support.moving import APT, Client, kill_after, pgha, writing
-from tests.e2e.support.sampling import sample
 from tests.e2e.support.settings import parameters
 from tests.testbed.hosts import secrets_file, subnet
 
@@ -187,7 +186,7 @@ def test_a_copy_continues_after_a_kill_and_follows_the_source() -> None:
     steps = ("create roles and database", "copy the schema", "subscribe", "copy the tables")
     application = client(bed.OUTSIDER.address)
     with writing(application):
-        for step in sample(steps, always=["copy the tables"]):
+        for step in steps:  # all of them: the fake hosts cannot run an import
             kill_after(step, "import", SOURCE, "-y")
         output = pgha("import")
         assert "200 of 200 tables are equal" in pgha("import", "--status")

@@ -1,8 +1,9 @@
 """Hosts with a server that can be adopted."""
 
+import re
 from typing import Any, cast
 
-from pgha.procedures.adopt import OldHost, OldServer
+from pgha.procedures.adopt import DIRECTORY, SCRIPT, OldHost, OldServer
 from pgha.systems.platforms import Platform
 from tests.support.clusters import cluster_with
 
@@ -24,6 +25,26 @@ BARE = OldHost(
     members=None, is_paused=False, connections=[], routers=[], has_tar=True, has_pgdg=True,
     from_pip=[], stanzas={}, archives=[], wal="",
 )  # fmt: skip
+# The flags that each step of templates/adopt/run.j2 sets.
+FLAGS = {
+    "begin": "begun paused", "set-aside": "saved set-aside", "take-over": "stopped taken",
+    "replicated": "replicated", "done": "adopted", "undo": "not-adopted undoing", "stop": "",
+    "restore": "restored", "start": "started", "clean": "undone",
+}  # fmt: skip
+
+
+def run(command: str, host: str, flags_by_host: dict[str, list[str]]) -> None:
+    """Change the flags of a host's adoption as a command would."""
+    before = {*flags_by_host.get(host, ())}
+    flags = {*before, *re.findall(rf"{DIRECTORY}/([\w.-]+)\.pgha-new", command)}
+    if f"find {DIRECTORY} " in command:
+        flags &= {"not-adopted"}
+    elif step := re.fullmatch(rf"{SCRIPT} (\S+)", command):
+        flags.update(FLAGS[step[1]].split())
+        if step[1] == "done":
+            flags.discard("not-adopted")
+    if flags != before:
+        flags_by_host[host] = sorted(flags)
 
 
 def bare(**changes: Any) -> OldHost:

@@ -144,7 +144,9 @@ USES = {
     "import --cancel": Use("import --cancel -y"),
     "adopt": Use("adopt --confirm pgha", {"adoption": {}}),
     "adopt --undo": Use("adopt --undo --confirm pgha", {"adoption": {
-        "node2": ["begun", "saved", "role.primary", "replicated"],
+        "node2": ["run", "begun", "saved", "role.primary", "replicated"],
+        **{name: ["run", "saved", "role.new"] for name in ("node1", "node3")},
+        **{name: ["run", "saved", "role.none"] for name in ("haproxy", "pgbackrest")},
     }}),
     "remove": Use("remove @fake/node3 --from postgres -y"),
     "destroy": Use("destroy --confirm pgha", misses_hosts=True),

@@ -308,6 +308,8 @@ class Simulation:
         """Change the state as a command would."""
         self.note(host, command)
         self._restore(host, command, stdin)
+        if self.adoption is not None:
+            adoption.run(command, host, self.adoption)
         if request := re.search(r'/switchover"(?s:.*)candidate\W+fake/(\w+)', stdin):
             self.primary = request[1]
         elif handover := re.search(r"put --lease=\S+ \S+ @fake/(\w+)", command):
