@@ -2,12 +2,19 @@
 
 import json
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-# Of a shard. It begins with a deploy for the snapshot that most suites share.
-MINUTES, SNAPSHOT_MINUTES = 30, 5
+# A shard is filled up to this, which leaves room for a slow machine. One suite alone may take 30.
+MINUTES = 25
+# Each shard builds the snapshot that most suites share. These suites share a second one.
+SNAPSHOT_MINUTES = 5
+MONITORED = frozenset(
+    module.stem.removeprefix("test_")
+    for module in Path(__file__).parent.glob("e2e/test_*.py")
+    if "states.MONITORED" in module.read_text()
+)
 
 
 class Table(NamedTuple):
@@ -35,12 +42,18 @@ def read() -> Table:
     return Table(**tomllib.loads(Path(__file__).with_name("suites.toml").read_text()))
 
 
+def duration(shard: Sequence[str], minutes: Mapping[str, int]) -> int:
+    """Return the minutes of a shard, with those for its snapshots."""
+    snapshots = 2 if MONITORED & {*shard} else 1
+    return snapshots * SNAPSHOT_MINUTES + sum(minutes[name] for name in shard)
+
+
 def pack(minutes: Mapping[str, int]) -> list[list[str]]:
     """Put each suite into the first shard with room. So a suite at the end moves no other one."""
     shards: list[list[str]] = []
     for name in minutes:
         for shard in shards:
-            if SNAPSHOT_MINUTES + sum(minutes[each] for each in (*shard, name)) <= MINUTES:
+            if duration([*shard, name], minutes) <= MINUTES:
                 shard.append(name)
                 break
         else:

@@ -55,12 +55,17 @@ def test_each_suite_is_in_exactly_one_shard() -> None:
 def test_the_rotation_fits_into_shards() -> None:
     table = shards.read()
     for shard in shards.pack(table.rotation):
-        assert sum(table.rotation[name] for name in shard) + shards.SNAPSHOT_MINUTES <= 30
+        assert shards.duration(shard, table.rotation) <= 30
     assert all(name in table.rotation and reason for name, reason in table.waiting.items())
     assert {suite.name for suite in suites.choose(["next"])} == {*table.next_shard}
 
 
+def test_a_shard_counts_the_snapshot_with_monitoring_once() -> None:
+    minutes = {"access": 12, "alerts": 7, "queries": 8}
+    assert shards.pack(minutes) == [["access"], ["alerts", "queries"]]
+
+
 def test_the_counter_reaches_each_suite_that_does_not_wait() -> None:
-    minutes = {"a": 20, "b": 20, "c": 5, "d": 25, "e": 1}
+    minutes = {"a": 15, "b": 15, "c": 5, "d": 20, "e": 1}
     turns = [shards.Table(n, minutes, {"d": "hangs"}, {"f": 1}).next_shard for n in range(3)]
     assert turns == [["a", "c"], ["b", "e"], ["a", "c"]]
