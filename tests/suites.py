@@ -35,7 +35,7 @@ OPTIONS = {
     "random": {"PGHA_ROUNDS": "4", "PGHA_SEED": "1"},
 }
 # These modules are too long for a shard, and read PGHA_PART.
-PARTS = {"faults": 3}
+PARTS = {"faults": 3, "released": 3}
 
 
 @dataclass(frozen=True)

@@ -29,6 +29,7 @@ from tests.bench.failover_page import Record
 from tests.chaos import archive, baseline
 from tests.e2e.support import patroni_from_pypi
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.sampling import PART, PARTS
 from tests.e2e.support.upgrading import pgha
 from tests.testbed import control
 from tests.testbed.hosts import STATE
@@ -38,7 +39,6 @@ pytestmark = pytest.mark.long
 EVERY = os.environ.get("PGHA_FAULTS") == "every"
 ROUNDS = int(os.environ.get("PGHA_ROUNDS", 2))
 ONLY = os.environ.get("PGHA_ONLY", "").split()
-PART, PARTS = map(int, os.environ.get("PGHA_PART", "1/1").split("/"))
 SEED = int(os.environ.get("PGHA_SEED", time.time()))
 RESULTS = STATE / "faults" / str(SEED)
 RECORDS = os.environ.get("PGHA_RECORDS")

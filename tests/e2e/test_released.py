@@ -13,6 +13,7 @@ import pytest
 
 from tests.e2e.support import deadlines, scram, states
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.sampling import PART, PARTS
 from tests.testbed import control
 from tests.testbed.hosts import SUBNETS, known_hosts, ssh_key
 from tests.testbed.system import system_of
@@ -41,7 +42,7 @@ def run(folder: Path, *arguments: str) -> str:
     return done.stdout
 
 
-@pytest.fixture(scope="module", params=RELEASES)
+@pytest.fixture(scope="module", params=[*RELEASES][PART - 1 :: PARTS])
 def released(request: pytest.FixtureRequest) -> Path:
     """The files of a released version."""
     return control.release(request.param)

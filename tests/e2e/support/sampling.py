@@ -12,6 +12,8 @@ from random import Random
 from tests import shards
 
 SEED = os.environ.get("PGHA_SAMPLE") or str(shards.read().counter)
+# A module that is too long for a shard runs in parts. PGHA_PART=1/3 selects the first of three.
+PART, PARTS = map(int, os.environ.get("PGHA_PART", "1/1").split("/"))
 
 
 def sample(cases: Collection[str], always: Collection[str] = ()) -> list[str]:
