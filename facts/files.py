@@ -75,6 +75,9 @@ echo end
 """
 CHECKSUM = re.compile(r"([0-9a-f]{64})  (.+)")
 PROCESS = re.compile(r" *(\d+) +(\d+) +(\d+)")  # its ID, that of its parent, and its age
+# A reload replaces the children of this unit's main process. Those of others, such as a psql or a
+# client's connection, do not show that the service has read its files again.
+WITH_WORKERS = "haproxy.service"
 
 
 class PathState(TypedDict):
@@ -91,8 +94,8 @@ class PathState(TypedDict):
 class UnitState(TypedDict):
     """One systemd unit.
 
-    + started: when the youngest process started, in seconds since the epoch; if the unit does not
-      run, the current time. That is the main process or a child, such as a worker after a reload.
+    + started: when the main process started, or HAProxy's youngest worker, in seconds since the
+      epoch. If the unit does not run, the current time.
     """
 
     load: str
@@ -147,7 +150,7 @@ class StateFact(Fact[ComponentState | None]):
                     each["mtime"] = int(in_past(each["mtime"], now))
         properties += [{} for _ in names]  # without systemd, nothing is known about any unit
         units = {
-            unit: _unit(values, processes, now)
+            unit: _unit(unit, values, processes, now)
             for unit, values in zip(names, properties, strict=False)
         }
         return ComponentState(paths=paths, units=units)
@@ -202,14 +205,18 @@ def _path(line: str) -> tuple[str, PathState]:
     )
 
 
-def _unit(properties: dict[str, str], processes: Sequence[list[int]], now: int) -> UnitState:
+def _unit(
+    name: str, properties: dict[str, str], processes: Sequence[list[int]], now: int
+) -> UnitState:
     """Return the state of a unit.
 
     + processes: the ID, the parent's ID and the age in seconds of each
     + now: read after the ages, so that no unit looks older than it is
     """
     main = int(properties.get("MainPID") or 0)
-    ages = [age for pid, parent, age in processes if main in (pid, parent)]
+    ages = [age for pid, _, age in processes if pid == main]
+    if name == WITH_WORKERS:
+        ages += [age for _, parent, age in processes if parent == main]
     return UnitState(
         load=properties.get("LoadState", ""),
         active=properties.get("ActiveState", ""),

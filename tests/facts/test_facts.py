@@ -66,6 +66,12 @@ def test_files_and_units_leaves_out_missing_paths(tmp_path: Path) -> None:
     assert state["sum"] == hashlib.sha256(b"content\n").hexdigest()
 
 
+@pytest.mark.parametrize(("unit", "started"), [("pgha-findings", 100), ("haproxy", 998)])
+def test_a_young_child_hides_no_old_service(unit: str, started: int) -> None:
+    output = [f"units {unit}.service", "property MainPID=7", "7 1 900", "8 7 2", "now 1000"]
+    assert FilesAndUnits().process(output)["units"][f"{unit}.service"]["started"] == started
+
+
 def test_a_file_from_the_future_is_not_newer_than_any_service(tmp_path: Path) -> None:
     os.utime(tmp_path, (2**32, 2**32))
     paths = read(FilesAndUnits(), paths=[str(tmp_path)], units=[])["paths"]
