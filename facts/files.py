@@ -75,8 +75,8 @@ echo end
 """
 CHECKSUM = re.compile(r"([0-9a-f]{64})  (.+)")
 PROCESS = re.compile(r" *(\d+) +(\d+) +(\d+)")  # its ID, that of its parent, and its age
-# A reload replaces the children of this unit's main process. Those of others, such as a psql or a
-# client's connection, do not show that the service has read its files again.
+# HAProxy starts new workers at each reload. Other services start children at any time, such as
+# psql, so a new child does not mean that they have read their files again.
 WITH_WORKERS = "haproxy.service"
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-# A shard is filled up to this, which leaves room for a slow machine. One suite alone may take 30.
+# Leaves room for a slow machine. A shard with a single suite may take up to 30 minutes.
 MINUTES = 25
 # Each shard builds the snapshot that most suites share. These suites share a second one.
 SNAPSHOT_MINUTES = 5

@@ -191,7 +191,7 @@ def is_running(current: ComponentState, unit: str) -> bool:
 
 
 def is_stale(current: ComponentState, unit: str, paths: Sequence[str]) -> bool:
-    """Return whether one of `paths` changed after the unit has read its files."""
+    """Return whether one of `paths` changed after the unit started, or HAProxy reloaded."""
     started = current["units"][unit]["started"] + ROUNDED_SECONDS
     return any(
         started < current["paths"][path]["mtime"] for path in paths if path in current["paths"]
