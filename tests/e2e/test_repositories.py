@@ -109,6 +109,10 @@ def checks(options: list[str]) -> dict[str, dict[str, str]]:
     return {check["name"]: check for check in json.loads(run.stdout)["checks"]}
 
 
+def backups_taken() -> set[tuple[int, str]]:
+    return {(backup["database"]["repo-key"], backup["type"]) for backup in info()["backup"]}
+
+
 def test_every_repository_gets_wal_and_backups(four_repositories: list[str]) -> None:
     assert {backup["database"]["repo-key"] for backup in info()["backup"]} == {1, 2, 3, 4}
     segment = switch_wal()
@@ -125,8 +129,7 @@ def test_every_repository_gets_wal_and_backups(four_repositories: list[str]) -> 
     assert "bucket" not in bed.on("pgbackrest", "ls /etc/systemd/system/pgha-check@*")
     results = checks(four_repositories)
     assert {results[name]["status"] for name in ("backup", "wal_gaps", "backup_verify")} == {"ok"}
-    taken = {(backup["database"]["repo-key"], backup["type"]) for backup in info()["backup"]}
-    assert {(number, "incr") for number in (3, 4)} <= taken
+    assert {(number, "incr") for number in (3, 4)} <= backups_taken()
     assert bed.deploy(*four_repositories).changes == []
 
 
@@ -223,10 +226,12 @@ def test_the_cluster_is_restored_on_new_hosts_from_a_bucket_alone(
     for host in (*bed.NODES, "pgbackrest"):
         bed.on(host, f"mkdir -p /etc/pgha && cat >{CA}", stdin=ca)
     bed.deploy(*setting, "--data", "bootstrap=empty")
+    bed.on("pgbackrest", "! systemctl start pgbackrest-backup-bucket@incr")  # as its timer may
     arguments = [*CONFIRM, "--data", "target=latest", "--data", f"repository={bucket['name']}"]
     run = bed.pyinfra("day2/restore.py", "-y", *arguments, *setting)
     assert run.code == 0, run.stderr[-6000:] + run.stdout[-6000:]
     assert rows() == committed
-    assert {backup["database"]["repo-key"] for backup in info()["backup"]} == {1, 2}
+    expected = {(1, "full"), (2, "full"), (2, "incr")}
+    bed.wait_until("the missed backup", lambda: expected <= backups_taken(), deadlines.REJOIN)
     bed.on("pgbackrest", "systemctl start pgha-check@{verify,restore-test}")  # waits for them
     assert bed.deploy(*setting).changes == []

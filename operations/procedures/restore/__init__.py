@@ -7,7 +7,7 @@ single tables instead, and does not change the cluster.
 from operations import checks, patroni, pgbouncer, postgresql, run
 from operations.monitoring import exporters
 from operations.patroni import dynamic_config
-from operations.pgbackrest import claim, place
+from operations.pgbackrest import claim, missed, place
 from operations.postgresql import databases
 from operations.procedures.restore import finish, members, recover, stanza, undo
 from operations.procedures.restore.plan import RestorePlan
@@ -112,7 +112,7 @@ def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     """
     run.barrier("finish")
     if node.takes_backups:
-        finish.start_missed_checks(node=node)
+        missed.start(node=node)
     if run.is_member(node) and node.name != plan.host:
         finish.finish(node=node, plan=plan)
     run.barrier("print the result")

@@ -15,7 +15,6 @@ from operations.patroni import dynamic_config, wal_directory
 from operations.patroni.members import wait_for_member
 from operations.pgbackrest import claim
 from operations.pgbackrest import hosts as pgbackrest
-from operations.pgbackrest.restore_test import first_checks
 from operations.procedures.restore.plan import (
     STAMP,
     RestorePlan,
@@ -98,14 +97,6 @@ def _new_timeline(cluster: Cluster, plan: RestorePlan) -> int:
     """Return the timeline of the promotion, or the lowest that it can be if its log is missing."""
     log = read(RecoveryLog, on=plan.host, work_dir=work_dir(cluster))
     return int((log or {}).get("timeline") or plan.highest + 1)
-
-
-@operation("Start the missed checks of the backups")
-def start_missed_checks(node: Node) -> Commands:
-    """Repeat a check that failed while PostgreSQL was stopped, and start those of new hosts."""
-    unit = "pgha-check@archive.service"
-    yield StringCommand(f"! systemctl -q is-failed {unit} || systemctl start {unit} || true")
-    yield StringCommand(f"{AS_OWNER}{first_checks(node.cluster)}")
 
 
 @operation("Remove the restore plan")

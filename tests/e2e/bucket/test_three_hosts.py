@@ -9,6 +9,7 @@ import pytest
 
 from tests.e2e.support import deadlines, outputs, prometheus, states
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import fail_once
 from tests.e2e.support.buckets import SPARE, BucketCluster, backlog, replace_hosts
 from tests.e2e.support.documentation import ACCIDENT
 from tests.e2e.support.stores import MINIO, USER, Store
@@ -119,8 +120,13 @@ def test_tables_and_rows_come_back() -> None:
 def test_a_restore_in_place_and_its_undo() -> None:
     moment = SHOP.note("early")
     SHOP.note("late")
+    bed.on("node1", f"{bed.ETCDCTL} del /service/shop/pgha-turns/done/{JOB}")
+    for node in NODES:
+        fail_once(node, JOB)
+    began = time.time()
     (undo,) = re.findall(r"pgha restore --undo \w+", SHOP.restore(moment))
     assert SHOP.last_note() == "early"
+    assert len(takers(NODES, began)) == 1
     log = bed.on(SHOP.replicas()[0], "journalctl -u patroni | grep 'has been created using'")
     assert log.endswith("pgbackrest")
     SHOP.run(f"{undo} --confirm shop")

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.support import adopting, states
+from tests.e2e.support import adopting, backups, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.adopting import ADDRESS, STANDALONE, assert_nothing_is_lost, client
 from tests.e2e.support.moving import pgha, writing
@@ -52,6 +52,7 @@ def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
     bed.sql("node1", "".join(f"\\c {name}\n{WITHOUT_ATTVER}" for name in databases))
     pgha("backup", folder=folder)
     assert ": passed" in pgha("upgrade", "--major", str(version), "--test", folder=folder)
+    backups.fail_once("pgbackrest", "pgha-check@archive")
     pooled = client("haproxy", bed.POOLED)
     with writing(pooled):
         pgha("upgrade", "--major", str(version), "--confirm", "shop", folder=folder)

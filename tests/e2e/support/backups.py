@@ -51,3 +51,15 @@ def has_segments(number: int, *segments: str) -> bool:
     path = f"archive/pgha/{archive['id']}/{segments[0][:16]}"
     files = bed.on("pgbackrest", f"{PGBACKREST} --repo={number} repo-ls {path}")
     return all(segment in files for segment in segments)
+
+
+def fail_once(host: str, job: str) -> None:
+    """Leave a scheduled job failed, as it is if it was due while the cluster was stopped."""
+    folder = f"/run/systemd/system/{job}.service.d"
+    bed.on(
+        host,
+        f"mkdir {folder} && cat >{folder}/fail.conf && systemctl daemon-reload"
+        f" && ! systemctl restart {job} && rm -r {folder} && systemctl daemon-reload"
+        f" && systemctl is-failed {job}",
+        stdin="[Service]\nExecStartPre=/bin/false\n",
+    )

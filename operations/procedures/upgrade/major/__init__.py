@@ -19,7 +19,7 @@ from operations import (
     unfreeze,
 )
 from operations.patroni import dynamic_config, early_failover, failover_slots
-from operations.pgbackrest import place
+from operations.pgbackrest import missed, place
 from operations.postgresql import databases
 from operations.procedures.restore import recover
 from operations.procedures.upgrade.major import members, trial, way_back
@@ -184,6 +184,8 @@ def _apply_settings(node: Node, secrets: Secrets, first: str, is_running: bool) 
 
 
 def _finish(node: Node, secrets: Secrets, note: str = "") -> None:
+    if node.takes_backups:
+        missed.start(node=node)
     run.barrier("health checks")
     checks.deploy(node, secrets)
     wanted = node.cluster.postgresql
