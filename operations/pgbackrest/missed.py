@@ -1,4 +1,4 @@
-"""Catch up on the scheduled jobs that were due while a task had stopped the cluster."""
+"""Catch up on the scheduled jobs that were due while the cluster was stopped."""
 
 from pyinfra.api import StringCommand
 
@@ -13,7 +13,7 @@ ARCHIVE_CHECK = "pgha-check@archive.service"  # the other checks need no running
 
 @operation("Start missed backups and checks")
 def start(node: Node) -> Commands:
-    """Repeat the jobs that have failed without a primary, and start the checks of new hosts."""
+    """Repeat failed backups and a failed archive check, and start checks that have never run."""
     yield StringCommand(
         f"! systemctl -q is-failed {ARCHIVE_CHECK} || systemctl start {ARCHIVE_CHECK};"
         f" {_repeat_backups(node.cluster)}"

@@ -54,7 +54,7 @@ def has_segments(number: int, *segments: str) -> bool:
 
 
 def fail_once(host: str, job: str) -> None:
-    """Leave a scheduled job failed, as it is if it was due while the cluster was stopped."""
+    """Make a scheduled job fail once, as it would while the cluster is stopped."""
     folder = f"/run/systemd/system/{job}.service.d"
     bed.on(
         host,
