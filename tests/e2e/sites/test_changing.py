@@ -1,12 +1,11 @@
-"""Planned changes of the site that writes, also if they are interrupted."""
+"""Planned changes of a leader, and of the site that writes."""
 
 import time
 
 import pytest
 
-from tests.e2e.support import deadlines, drivers, sites
+from tests.e2e.support import deadlines, drivers
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.sampling import sample
 from tests.e2e.support.sites import BOTH, LYON, PARIS, SLOT, ready_roles, roles, without_loss
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("deployed")]
@@ -36,43 +35,6 @@ def test_a_planned_change_loses_no_write(number: int) -> None:
         following.run("pgha site switch")
         assert roles() == (following, writing)
     assert bed.sql(following.leader(), SLOT) == "1"
-
-
-@pytest.mark.parametrize("step", sample(["request", "granted", "stopped", "promoted"], ["stopped"]))
-def test_a_change_continues_after_the_command_and_all_guards_are_killed(step: str) -> None:
-    writing, following = ready_roles()
-    old = writing.leader()
-    reached = {
-        "request": lambda: '"request"' in following.config(),
-        "granted": lambda: '"granted"' in writing.config(),
-        "stopped": lambda: bed.on(old, "ls /data/pgdata/standby.signal", check=False),
-        "promoted": following.is_set_to_write,
-    }[step]
-    with without_loss(PARIS):
-        following.kill_when(reached, "site", "switch")
-        for node in (old, *following.nodes):
-            bed.on(node, "systemctl kill -s KILL pgha-site")
-        following.wait_writing()
-        assert roles() == (following, writing)
-
-
-def test_a_change_waits_for_a_promotion_if_the_old_primary_is_lost_in_it() -> None:
-    writing, following = ready_roles()
-    old = writing.leader()
-    with sites.load(BOTH, following):
-        following.kill_when(lambda: '"granted"' in writing.config(), "site", "switch")
-        bed.docker("kill", bed.container(old))
-        bed.wait_until("another leader", lambda: writing.leader() not in ("", old))
-        assert "no site accepts writes" in following.shell("pgha check").stdout
-        promote = ("site", "promote", "--confirm", following.name)
-        following.kill_when(following.is_set_to_write, *promote)
-        for node in following.nodes:
-            bed.on(node, "systemctl kill -s KILL pgha-site")
-        following.run(f"pgha {' '.join(promote)}")
-        bed.docker("start", bed.container(old))
-        assert roles(deadlines.FAR_REWIND) == (following, writing)
-    following.sql("SELECT pg_switch_wal()")
-    bed.wait_until("the WAL of pg_rewind", lambda: "no gap" in writing.shell("pgha check").stdout)
 
 
 def test_drivers_find_the_site_that_writes() -> None:

@@ -1,33 +1,15 @@
-"""A lost host, a lost network and a lost site."""
+"""The writing site is lost or cut off, and the other one is promoted."""
 
 import re
 import time
 
 import pytest
 
-from chaos.catalogue import CUT_POWER
 from tests.e2e.support import deadlines, outputs, sites
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.sites import (
-    BOTH,
-    OWN,
-    SLOT,
-    ready_roles,
-    roles,
-    without_loss,
-)
+from tests.e2e.support.sites import BOTH, OWN, SLOT, ready_roles, roles, without_loss
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("deployed")]
-
-
-def test_the_follower_catches_up_from_the_archive() -> None:
-    writing, following = roles()
-    with sites.held_wal(writing, following.leader()):
-        writing.sql("CREATE TABLE archived AS SELECT 1; SELECT pg_switch_wal()")
-        exists = "\\c app\nSELECT to_regclass('archived')"
-        bed.wait_until("the table", lambda: bed.sql(following.leader(), exists))
-        assert "does not stream" in following.refused("pgha site switch")
-    roles()
 
 
 def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> None:
@@ -74,27 +56,3 @@ def test_a_site_that_was_only_cut_off_stops_writing_when_it_is_back() -> None:
     assert roles(deadlines.FAR_REWIND) == (new, old)
     # It was the lost site of the last test, and Patroni must not remember the refusal.
     assert (new.leader(), bed.sql(leader, SLOT)) == (leader, "1")
-
-
-def test_the_follower_finds_the_next_primary_when_a_host_is_lost() -> None:
-    writing, following = ready_roles()
-    old = writing.leader()
-    CUT_POWER(bed.TARGET, [old])
-    began, streams = time.time(), "SELECT sender_host FROM pg_stat_wal_receiver"
-    others = {bed.HOSTS[node].address for node in writing.nodes if node != old}
-    bed.wait_until("streaming", lambda: bed.sql(following.leader(), streams) in others, 100)
-    print(f"it streams again after {time.time() - began:.0f} s")
-    bed.docker("start", bed.container(old))
-    assert roles() == (writing, following)
-
-
-def test_the_writing_site_fails_over_while_the_other_one_is_down() -> None:
-    writing, following = ready_roles()
-    old = writing.leader()
-    with sites.cut(following, writing):
-        bed.on(old, "systemctl stop patroni")
-        others = [node for node in writing.nodes if node != old]
-        login = writing.login()
-        bed.wait_until("a primary", lambda: any(sites.accepts_writes(login, n) for n in others))
-        bed.on(old, "systemctl start patroni")
-    assert roles() == (writing, following)

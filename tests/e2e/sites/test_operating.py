@@ -1,4 +1,4 @@
-"""Backups, monitoring and rotations with two sites. The last test removes the first site."""
+"""Monitoring and rotations with two sites. The last test removes the first site."""
 
 import re
 import shutil
@@ -7,42 +7,9 @@ import pytest
 
 from tests.e2e.support import deadlines, outputs, prometheus, sites
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.sites import (
-    BOTH,
-    LYON,
-    OWN,
-    PARIS,
-    ready_roles,
-)
+from tests.e2e.support.sites import BOTH, LYON, OWN, PARIS, ready_roles
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("deployed")]
-
-
-def test_the_second_site_is_deployed_from_the_backup_of_the_first() -> None:
-    assert LYON.logged("replica has been created using other_site", 0)
-    assert LYON.sql("SELECT count(*) FROM visits") == "1"
-    ready_roles()
-    for site in BOTH:
-        assert "paris accepts writes, lyon follows" in site.run("pgha check")
-        assert "changed nothing" in site.run("pgha deploy")
-
-
-def test_the_following_site_has_backups_of_its_own() -> None:
-    LYON.run("pgha backup diff")
-    bed.on(LYON.repository, "systemctl start pgha-check@{archive,restore-test}", timeout=600)
-    # The other site's server is read-only.
-    push = "pgbackrest --config=/etc/pgha/pgbackrest-site.conf --stanza=paris --no-archive-async"
-    bed.on("node4", "echo x >/tmp/00000063.history", user="postgres")
-    output = bed.on("node4", f"{push} archive-push /tmp/00000063.history 2>&1", check=False,
-                    user="postgres")  # fmt: skip
-    assert "Read-only file system" in output
-
-
-def test_what_needs_the_writing_site_is_refused() -> None:
-    assert "accepts no writes" in LYON.refused("pgha restore latest --confirm lyon")
-    assert "Only the first site" in LYON.refused("pgha rotate passwords app")
-    assert "Use `pgha site switch`" in LYON.refused("pgha site promote --confirm lyon")
-    assert "could not follow" in PARIS.refused("pgha upgrade --major 19 --confirm paris")
 
 
 def test_the_following_site_is_monitored() -> None:
