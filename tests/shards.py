@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 # Leaves room for a slow machine. A shard with a single suite may take up to 30 minutes.
 MINUTES = 25
-# Each shard builds the snapshot that most suites share. These suites share a second one.
-SNAPSHOT_MINUTES = 5
+# The snapshots that suites share. A shard builds each of them at most once.
+SNAPSHOT_MINUTES = {"deployed": 5, "monitored": 5, "two-sites": 9}
 MONITORED = frozenset(
     module.stem.removeprefix("test_")
     for module in Path(__file__).parent.glob("e2e/test_*.py")
@@ -42,10 +42,16 @@ def read() -> Table:
     return Table(**tomllib.loads(Path(__file__).with_name("suites.toml").read_text()))
 
 
+def snapshots(suite: str) -> set[str]:
+    if suite.startswith("sites/"):
+        return {"two-sites"}
+    return {"deployed", "monitored"} if suite in MONITORED else {"deployed"}
+
+
 def duration(shard: Sequence[str], minutes: Mapping[str, int]) -> int:
     """Return the minutes of a shard, with those for its snapshots."""
-    snapshots = 2 if MONITORED & {*shard} else 1
-    return snapshots * SNAPSHOT_MINUTES + sum(minutes[name] for name in shard)
+    built = {snapshot for name in shard for snapshot in snapshots(name)}
+    return sum(SNAPSHOT_MINUTES[each] for each in built) + sum(minutes[name] for name in shard)
 
 
 def pack(minutes: Mapping[str, int]) -> list[list[str]]:

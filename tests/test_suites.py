@@ -65,6 +65,11 @@ def test_a_shard_counts_the_snapshot_with_monitoring_once() -> None:
     assert shards.pack(minutes) == [["access"], ["alerts", "queries"]]
 
 
+def test_two_sites_have_a_snapshot_of_their_own() -> None:
+    minutes = {"sites/a": 8, "access": 5, "sites/b": 8}
+    assert shards.pack(minutes) == [["sites/a", "sites/b"], ["access"]]
+
+
 def test_the_counter_reaches_each_suite_that_does_not_wait() -> None:
     minutes = {"a": 15, "b": 15, "c": 5, "d": 20, "e": 1}
     turns = [shards.Table(n, minutes, {"d": "hangs"}, {"f": 1}).next_shard for n in range(3)]
