@@ -112,6 +112,14 @@ def test_another_database_system_is_not_restored(member: Member) -> None:
     assert not member.is_restored
 
 
+def test_a_new_repository_is_not_reported_as_that_of_another_system(member: Member) -> None:
+    member.set_archived()
+    done = member.create()
+    assert done.returncode != 0
+    assert done.stderr == "the repository has no backups yet, or could not be read\n"
+    assert not member.is_restored
+
+
 @pytest.mark.parametrize("program", ["psql", "pgbackrest"])
 def test_nothing_is_restored_if_a_query_fails(member: Member, program: str) -> None:
     member.fake(program, "", status=1)
