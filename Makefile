@@ -266,12 +266,14 @@ lock: .venv/ready  ## pin the newest versions that pyproject.toml allows, with h
 	$(BIN)/pip install -q uv
 	$(LOCK) --upgrade --group dev -o requirements-dev.lock pyproject.toml
 
-# promtool tests the alerts. Debian's package would also start Prometheus, so only its program is used.
+# promtool tests the alerts. Before Debian 13, it is part of the package prometheus, whose installation
+# would start the server. So the package is only unpacked.
+GET_PROMTOOL := apt-get -q download promtool 2>/dev/null || apt-get -q download prometheus
 $(BIN)/promtool: .venv/ready
 	@if [ -x $@ ]; then :; elif command -v promtool >/dev/null; then ln -sf "$$(command -v promtool)" $@; else \
 	    folder=$$(mktemp -d) && cd $$folder && chmod 755 . && \
-	    { apt-get -q download prometheus || { apt-get -q update && apt-get -q download prometheus; }; } && \
-	    dpkg -x prometheus_*.deb . && mv usr/bin/promtool "$(CURDIR)/$@" && rm -rf $$folder; fi \
+	    { $(GET_PROMTOOL) || { apt-get -q update && { $(GET_PROMTOOL); }; }; } && \
+	    dpkg -x ./*.deb . && mv usr/bin/promtool "$(CURDIR)/$@" && rm -rf $$folder; fi \
 	    || { echo "promtool is missing"; echo "    HINT: Install Prometheus."; exit 1; }
 
 # Debian has a package of its own for what `venv` needs.
