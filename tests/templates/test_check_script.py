@@ -1,6 +1,7 @@
 """pgha-check: when a check of the backups fails, and what it reports to Prometheus."""
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -98,6 +99,7 @@ def test_the_backups_of_each_repository_are_reported(
     assert [line for line in lines if "repository=" in line] == expected
 
 
+@pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="there is no systemd")
 def test_the_next_run_is_reported(tmp_path: Path) -> None:
     (tmp_path / "pgha-check@verify.timer").write_text("[Timer]\nOnCalendar=2125-01-05 03:00\n")
     check(tmp_path, "report", "verify", result="success")

@@ -63,9 +63,9 @@ by_platform = pytest.mark.parametrize("platform", PLATFORMS)
 
 
 def errors_of(program: str, *arguments: str) -> str:
-    """Return the errors that a program prints; "" if it is not installed."""
+    """Return the errors that a program prints; skip the test if it is not installed."""
     if shutil.which(program) is None:
-        return ""
+        pytest.skip(f"{program} is not installed")
     return subprocess.run([program, *arguments], capture_output=True, text=True).stderr
 
 

@@ -3,6 +3,7 @@
 import re
 import signal
 import subprocess
+from pathlib import Path
 
 import pytest
 
@@ -40,7 +41,7 @@ def host(tmp_path, service):
 
 
 def state_of(process):
-    return subprocess.check_output(["ps", "-os=", str(process.pid)], text=True).strip()
+    return Path(f"/proc/{process.pid}/stat").read_text().split()[2]
 
 
 def test_a_stopped_process_is_killed(host, service):
