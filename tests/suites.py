@@ -123,7 +123,8 @@ def run(suite: Suite) -> Result:
         ).returncode  # fmt: skip
     last = suite.log.read_text(errors="replace").strip().rpartition("\n")[2]
     counts = re.findall(r"\d+ (?:passed|failed|skipped|errors?)", last)
-    return Result(files, status == 0, ", ".join(counts) or "no result", time.monotonic() - began)
+    passed = status == 0 and "passed" in last  # pytest also succeeds if it skips every test
+    return Result(files, passed, ", ".join(counts) or "no result", time.monotonic() - began)
 
 
 def line(name: str, result: Result) -> str:

@@ -34,6 +34,17 @@ def test_a_failure_stops_nothing_and_only_it_runs_again(
     assert (tmp_path / "runs").read_text() == "first second first "
 
 
+def test_a_suite_that_skips_all_tests_has_not_passed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    module = tmp_path / "test_skipped.py"
+    module.write_text("import pytest\ndef test_it():\n    pytest.skip('it needs root')\n")
+    monkeypatch.setattr(suites, "RESULTS", tmp_path)
+    monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+    result = suites.run(suites.Suite("skipped", module, "not e2e"))
+    assert (result.passed, result.summary) == (False, "1 skipped")
+
+
 def test_every_module_is_a_suite() -> None:
     modules = [suite.module for suite in suites.suites()]
     assert [*dict.fromkeys(modules[1:])] == sorted((suites.ROOT / "tests/e2e").rglob("test_*.py"))
