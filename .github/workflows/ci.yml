@@ -16,7 +16,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
-      - run: make test
+      # As root, since the tests that run PostgreSQL on this machine are skipped otherwise.
+      - run: sudo env "PATH=$PATH" CI=true make test
 
   shards:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -41,7 +42,8 @@ jobs:
         with: {fetch-depth: 0} # the tests deploy the released versions, too
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
-      - run: make test-shard SHARD=${{ matrix.shard }}
+      - uses: mamba-org/setup-micromamba@v2 # installs the object stores
+      - run: sudo env "PATH=$PATH" CI=true make test-shard SHARD=${{ matrix.shard }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with: {name: "logs-${{ matrix.shard }}", path: .testbed/suites, include-hidden-files: true}

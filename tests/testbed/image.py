@@ -6,6 +6,7 @@ import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from platform import freedesktop_os_release
 
 from pgha.systems.platforms import Platform
 from tests.testbed.engine import apt_install, can_install, docker, run_visibly, say
@@ -166,8 +167,9 @@ def _ensure_debian(release: str) -> str:
     if _label_of(image) == recipe:
         return image
     if shutil.which("mmdebstrap") is None:
-        if not can_install():
-            say(f"using image debian:{release}: could not find or install mmdebstrap")
+        # Ubuntu's debian-archive-keyring may lack the keys of Debian's newer releases.
+        if not can_install() or freedesktop_os_release()["ID"] != "debian":
+            say(f"using image debian:{release}, since this machine has no mmdebstrap")
             return f"debian:{release}"
         apt_install("mmdebstrap", "debian-archive-keyring")
     STATE.mkdir(exist_ok=True)
