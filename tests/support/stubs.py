@@ -5,7 +5,7 @@ import subprocess
 from pathlib import Path
 
 # The directories of a host that scripts name.
-HOST_PATH = r"(?<![\w./}$])(?=/(?:data|etc|run|usr/lib|usr/local|var)/)"
+HOST_PATH = r"(?<![\w./}$])(?=/(?:data|etc|root|run|usr/lib|usr/local|var)/)"
 
 
 class Host:

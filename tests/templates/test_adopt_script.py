@@ -12,7 +12,7 @@ UNDO = ("undo", "stop", "restore", "start", "clean")
 BIN, OLD_UNIT = "/usr/lib/postgresql/18/bin", "postgresql@18-main"
 OLD_FILES = (
     "/data/pgdata/postgresql.auto.conf", "/data/pgdata/base/1", "/etc/pgbackrest.conf",
-    f"/run/active/{OLD_UNIT}", f"/run/enabled/{OLD_UNIT}",
+    "/root/.config/patroni/patronictl.yaml", f"/run/active/{OLD_UNIT}", f"/run/enabled/{OLD_UNIT}",
 )  # fmt: skip
 # The file `fail-at` has the number of the call at which the script is killed.
 KILL = '[ "$(wc -l <~/calls)" != "$(cat ~/fail-at)" ] || { kill -KILL "$SCRIPT_ID"; exit 1; }\n'
@@ -48,7 +48,7 @@ def old_host(folder):
 
 
 def state(host):
-    paths = (path for top in ("data", "etc", "run") for path in host.path(top).rglob("*"))
+    paths = (path for top in ("data", "etc", "root", "run") for path in host.path(top).rglob("*"))
     return {f"/{p.relative_to(host.root)}": p.read_text() for p in paths if p.is_file()}
 
 
