@@ -9,7 +9,7 @@ from typing import NamedTuple
 # Leaves room for a slow machine. A shard with a single suite may take up to 30 minutes.
 MINUTES = 25
 # The snapshots that suites share. A shard builds each of them at most once.
-SNAPSHOT_MINUTES = {"deployed": 5, "monitored": 5, "two-sites": 9}
+SNAPSHOT_MINUTES = {"deployed": 5, "monitored": 5, "two-sites": 10}
 MONITORED = frozenset(
     module.stem.removeprefix("test_")
     for module in Path(__file__).parent.glob("e2e/test_*.py")

@@ -77,7 +77,7 @@ def test_a_shard_counts_the_snapshot_with_monitoring_once() -> None:
 
 
 def test_two_sites_have_a_snapshot_of_their_own() -> None:
-    minutes = {"sites/a": 8, "access": 5, "sites/b": 8}
+    minutes = {"sites/a": 7, "access": 5, "sites/b": 8}
     assert shards.pack(minutes) == [["sites/a", "sites/b"], ["access"]]
 
 
