@@ -66,6 +66,7 @@ class Journey:
         self.output += f"$ pgha {shlex.join(arguments)}\n{done.stdout}{done.stderr}"
         if done.returncode:
             errors = re.findall(r"(?im)^error: +(.+)", done.stderr)
+            errors += re.findall(r" ERROR: +(.+)", done.stdout + done.stderr)  # of pgBackRest
             raise Failed(errors[0] if errors else f"exit status {done.returncode}")
         return done.stdout
 

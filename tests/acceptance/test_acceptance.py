@@ -9,7 +9,7 @@ import pytest
 
 from pgha.errors import ClusterError
 from tests.acceptance import hosts, run
-from tests.acceptance.journey import Journey
+from tests.acceptance.journey import Failed, Journey
 from tests.acceptance.report import Report
 from tests.support.clusters import ROOT, cluster_with
 
@@ -66,6 +66,13 @@ def test_the_journey_goes_on_after_a_failure(tmp_path, monkeypatch):
     assert re.search(r"\| Back up \| FAILED \| \d+ \| no SECRET \\\| x \|", report)
     assert "## Back up: node2\n\n    node2 lost ADDRESS" in report
     assert "hunter22" not in report
+
+
+def test_a_failed_backup_is_described_by_the_error_of_pgbackrest(monkeypatch):
+    log = "09:42:19 P00  ERROR: [047]: unable to create path\n09:42:19 P00   INFO: aborted\n"
+    monkeypatch.setattr(Journey, "attempt", lambda *_: subprocess.CompletedProcess([], 1, log, ""))
+    with pytest.raises(Failed, match=r"^\[047\]: unable to create path$"):
+        Journey(Path(), cluster_with()).back_up()
 
 
 def test_nothing_is_destroyed_after_a_failed_deploy(tmp_path, monkeypatch):
