@@ -27,7 +27,10 @@ echo "SELinux: $(getenforce 2>/dev/null || echo none)"
 VERSIONS = """{ dpkg-query -W -f '${Package} ${Version}\\n' "$@"
     rpm -q --qf '%{NAME} %{VERSION}-%{RELEASE}\\n' "$@"; } 2>/dev/null | awk 'NF == 2'
 """
-ROUTINE = "INFO: (no action|Lock owner|establishing)|IDENTIFY_SYSTEM|system is starting up|]:   "
+ROUTINE = (
+    "INFO: (no action|Lock owner|establishing)|IDENTIFY_SYSTEM|system is starting up|]:   "
+    "|left-over process|unclean termination|remains running after"  # for each process of PostgreSQL
+)
 LOGS = f"""systemctl --failed --plain --no-legend
 journalctl -q --no-hostname -o short-iso --since "-$1 s" -u patroni -u etcd -u haproxy \\
     -u pgbouncer -u keepalived -u 'pgha-*' -u 'pgbackrest*' |
