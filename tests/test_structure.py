@@ -68,6 +68,20 @@ def test_an_agent_imports_only_what_its_host_has(path: Path) -> None:
             assert (node.module or "").partition(".")[0] in ({"common"} if node.level else known)
 
 
+def files_below(folder: str) -> list[Path]:
+    return [path for path in FILES if path.is_relative_to(folder)]
+
+
+@pytest.mark.parametrize("path", files_below("operations/sessions"), ids=str)
+def test_a_task_without_a_script_has_no_operation(path: Path) -> None:
+    assert not {"operations.operation", "pyinfra.api.operation"} & set(imports(path))
+
+
+@pytest.mark.parametrize("path", files_below("operations/procedures"), ids=str)
+def test_a_task_with_a_script_starts_no_session(path: Path) -> None:
+    assert [name for name in imports(path) if name.startswith("operations.sessions")] == []
+
+
 def test_no_module_of_tests_imports_another() -> None:
     """What several of them need belongs to tests/support or tests/e2e/support."""
     paths = [path.relative_to(ROOT) for path in (ROOT / "tests").rglob("*.py")]

@@ -8,8 +8,8 @@ from datetime import UTC, datetime
 import click
 
 from operations import sessions
-from operations.procedures import activity
-from operations.procedures.why import explain
+from operations.sessions.top import show_queries, show_sessions
+from operations.sessions.why import explain
 from operations.util import manual, manual_search
 from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
@@ -129,9 +129,9 @@ def top(name: str | None, queries: bool, query: int | None) -> None:
     else:
         member = sessions.find_member(cluster)
     if queries or query is not None:
-        activity.show_queries(cluster, member, query)
+        show_queries(cluster, member, query)
     else:
-        activity.show_sessions(cluster, member)
+        show_sessions(cluster, member)
 
 
 @command(HEADING)

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import click
 
-from operations.procedures.importing import actions
-from operations.procedures.importing.move import State
+from operations.sessions.importing import actions
+from operations.sessions.importing.move import State
 from pgha_cli.command_line import YES, backup_options, command, enter, inventory, options, run
 
 HEADING = "Move in"

@@ -14,10 +14,10 @@ from time import time
 import click
 
 from operations import sessions
-from operations.procedures import one_member
-from operations.procedures.reconnect import reconnect
 from operations.procedures.restore.source import own_repository
-from operations.procedures.sandbox import look, migration
+from operations.sessions.copies import look, migration
+from operations.sessions.reconnect import reconnect
+from operations.sessions.restart import reinit, restart
 from pgha.cluster import SOCKET_DIR
 from pgha.errors import ClusterError
 from pgha.postgres.session import dbname
@@ -152,28 +152,28 @@ def failover(name: str | None, preview: bool, confirm: str | None) -> None:
     run("failover", data, *(["--dry"] if preview else []))
 
 
-@command(HEADING)
+@command(HEADING, "restart")
 @click.argument("name", metavar="HOST")
 @YES
-def restart(name: str, yes: bool) -> None:
+def restart_member(name: str, yes: bool) -> None:
     """Restart PostgreSQL on a host. It asks first if that is the primary or the last replica.
 
     \b
         pgha restart node2
     """
-    one_member.restart(enter("restart", not yes), host(name))
+    restart(enter("restart", not yes), host(name))
 
 
-@command(HEADING)
+@command(HEADING, "reinit")
 @click.argument("name", metavar="HOST")
 @YES
-def reinit(name: str, yes: bool) -> None:
+def reinit_member(name: str, yes: bool) -> None:
     """Re-create the data of a replica.
 
     \b
         pgha reinit node3
     """
-    one_member.reinit(enter("reinit", not yes), host(name))
+    reinit(enter("reinit", not yes), host(name))
 
 
 @command(HEADING, "reconnect")

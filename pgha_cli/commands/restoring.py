@@ -11,8 +11,8 @@ import click
 
 from operations import sessions
 from operations.pgbackrest import place, repositories
-from operations.procedures import accidents, put_back
 from operations.procedures.restore.source import own_repository
+from operations.sessions import accidents, put_back
 from pgha.errors import ClusterError
 from pgha.procedures.restore import names
 from pgha.procedures.restore.accidents import local, parse_moment

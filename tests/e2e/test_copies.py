@@ -71,7 +71,7 @@ for login in ("host={bed.VIRTUAL_IP} port={bed.RW} sslmode=require", "", "user=p
 @contextmanager
 def open_session(idle_seconds=3600):
     start = (
-        "from pgha_cli.__main__ import main; from operations.procedures.sandbox import server;"
+        "from pgha_cli.__main__ import main; from operations.sessions.copies import server;"
         f" server.IDLE_SECONDS = {idle_seconds}; main()"
     )
     with subprocess.Popen(

@@ -10,11 +10,11 @@ from hypothesis import strategies as st
 from psycopg.conninfo import conninfo_to_dict
 
 from operations.checks import postgresql, unfinished
-from operations.procedures.importing import address, locales, obstacles, roles, settings, switch
-from operations.procedures.importing.catalog import Locale, Relation, Role, Server
-from operations.procedures.importing.comparison import Result
-from operations.procedures.importing.obstacles import Survey
-from operations.procedures.psql import SessionError
+from operations.sessions.importing import address, locales, obstacles, roles, settings, switch
+from operations.sessions.importing.catalog import Locale, Relation, Role, Server
+from operations.sessions.importing.comparison import Result
+from operations.sessions.importing.obstacles import Survey
+from operations.sessions.psql import SessionError
 from pgha.errors import ClusterError
 from pgha.procedures.states import Work
 from tests.support.clusters import cluster_with

@@ -4,9 +4,9 @@ from typing import cast
 
 import pytest
 
-from operations.procedures.importing import access, definitions, script, trial
-from operations.procedures.importing.catalog import Protected, Server
-from operations.procedures.importing.script import Entry, Failure
+from operations.sessions.importing import access, definitions, script, trial
+from operations.sessions.importing.catalog import Protected, Server
+from operations.sessions.importing.script import Entry, Failure
 from pgha.settings.databases import Database, Schema
 
 DUMP = """\\restrict key

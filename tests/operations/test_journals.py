@@ -9,7 +9,7 @@ import pytest
 from gevent.subprocess import PIPE, Popen
 
 from operations import sessions
-from operations.procedures.journals import Journals
+from operations.sessions.journals import Journals
 from pgha.procedures.why.events import Kind
 from tests.support.clusters import cluster_with
 

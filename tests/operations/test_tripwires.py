@@ -37,7 +37,7 @@ OWN_OPTIONS = {
     "templates/pgbackrest/pgha-create-replica.j2": "the role replicator",
     "templates/patroni/service.conf.j2": "only CHECKPOINT",
     "templates/pgbouncer/pgha-renew-pools.j2": "the role pgbouncer",
-    "operations/procedures/sandbox/migration.py": "the owner, in a copy",
+    "operations/sessions/copies/migration.py": "the owner, in a copy",
 }
 
 

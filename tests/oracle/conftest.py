@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import pytest
 
 from operations import sessions
-from operations.procedures.put_back import rows
+from operations.sessions.put_back import rows
 from tests.oracle.scene import Scene
 from tests.support import wal_search
 from tests.support.local_postgres import running_server
@@ -33,5 +33,5 @@ def scene():
         patches.setattr("operations.util.screen.terminal", StringIO)
         patches.setattr(rows, "tell", own.warnings.append)
         patches.setattr(rows, "_show", rows._write_keys)
-        patches.setattr("operations.procedures.psql.gevent", Mock(spawn=threads.apply_async))
+        patches.setattr("operations.sessions.psql.gevent", Mock(spawn=threads.apply_async))
         yield own

@@ -10,7 +10,7 @@ from functools import cache
 
 import pytest
 
-from operations.procedures.put_back import definitions
+from operations.sessions.put_back import definitions
 from pgha.errors import ClusterError
 from pgha.procedures.restore.accidents import concerns
 from pgha.sql import literal

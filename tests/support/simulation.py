@@ -30,9 +30,10 @@ from facts.host import DataDirectory, HostIdentity
 from facts.sites import Sites
 from operations import checks, run, sessions
 from operations.checks import reads
-from operations.procedures import accidents, drill, put_back
-from operations.procedures.importing import actions
-from operations.procedures.sandbox import look, migration
+from operations.procedures import drill
+from operations.sessions import accidents, put_back
+from operations.sessions.copies import look, migration
+from operations.sessions.importing import actions
 from operations.util import other_site, reading
 from pgha.cluster import Cluster
 from pgha.deploy import record

@@ -1,4 +1,4 @@
-"""Read the copy's log: its statements, and the samples of templates/sandbox/observe.sql."""
+"""Read the copy's log: its statements, and the samples of templates/copies/observe.sql."""
 
 import json
 import re

@@ -8,7 +8,7 @@ from contextlib import suppress
 import pytest
 
 from chaos.target import wait_until
-from operations.procedures.sandbox import migration
+from operations.sessions.copies import migration
 from pgha import PROJECT
 from pgha.errors import ClusterError
 from pgha.procedures.migration import log
@@ -32,7 +32,7 @@ def tried(sql):
         server.sql("CREATE ROLE app LOGIN; CREATE DATABASE app OWNER app")
         server.sql(TABLES, "app", "app")
         before, status, file = relations(), 1, server.data / "log/copy.json"
-        observe = (PROJECT / "templates/sandbox/observe.sql").read_text()
+        observe = (PROJECT / "templates/copies/observe.sql").read_text()
         observer = pool.submit(server.sql, f"{observe}; CALL pgha_observe()", database="app")
         wait_until("a sample", lambda: "pgha_observe" in file.read_text())
         with suppress(AssertionError):
@@ -123,7 +123,7 @@ def test_an_unusable_file_is_refused_before_the_restore(tmp_path, content, probl
 def test_a_machine_without_namespaces_asks_first(monkeypatch, tmp_path):
     (tmp_path / "fails.py").write_text("raise SystemExit('unshare: not permitted')")
     said = list[str]()
-    monkeypatch.setattr("operations.procedures.sandbox.isolated.__file__", f"{tmp_path}/fails.py")
+    monkeypatch.setattr("operations.sessions.copies.isolated.__file__", f"{tmp_path}/fails.py")
     for name in ("tell", "confirm"):
         monkeypatch.setattr(migration, name, said.append)
     migration.of_command(["true"])

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from chaos.catalogue import FAULTS
-from operations.procedures.why import save
+from operations.sessions.why import save
 from pgha.errors import ClusterError
 from pgha.procedures.why.causes import Cause, cause_of
 from pgha.procedures.why.events import Kind, parse

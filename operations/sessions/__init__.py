@@ -1,0 +1,192 @@
+"""Tasks without a script. They run from top to bottom, and start programs on hosts over ssh."""
+
+import os
+import shlex
+import subprocess
+import sys
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any, NoReturn, TypeAlias
+
+import click
+import gevent
+from pyinfra import inventory
+from pyinfra.api import Config, State
+from pyinfra.api.connect import connect_all, disconnect_all
+from pyinfra.context import ctx_config, ctx_host, ctx_inventory, ctx_state
+
+from operations import preflight, run
+from operations.preflight import hosts
+from operations.util import connection
+from operations.util.patches import ASKPASS
+from operations.util.screen import Screen
+from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
+from pgha.hosts import Host
+from pgha.safety import leader
+from pgha.tasks import ANY
+from pgha.tls import PATRONI_CURL
+
+CONNECT_SECONDS = 5
+NEEDS_PASSWORD, NO_LOGIN = 77, 255  # exit statuses
+# On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
+CLEAN = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE PGCONNECT_TIMEOUT=30"
+
+Process: TypeAlias = "subprocess.Popen[bytes]"
+
+_without_sudo: set[str] = set()
+"""The hosts on which sudo needs a password."""
+
+
+def enter(path: Path, task: str, confirms: bool) -> Cluster:
+    """Return the cluster of an inventory, if a task may begin."""
+    # This import replaces Python's threads, which only a run of pyinfra expects.
+    from pyinfra_cli.inventory import make_inventory_from_files
+
+    os.environ["PYINFRA_PROGRESS"] = "off"
+    # `pgha` reports an interruption itself, so gevent must print no traceback.
+    gevent.get_hub().NOT_ERROR += (KeyboardInterrupt,)
+    state, config, screen = State(), Config(), Screen(sys.stderr, confirms)
+    state.cwd = str(path.parent)
+    ctx_state.set(state)
+    ctx_config.set(config)
+    connection.configure(config)
+    run.start({"inventory": str(path), "task": task})
+    ctx_inventory.set(make_inventory_from_files(str(path), cwd=state.cwd))
+    state.init(ctx_inventory.get(), config)
+    state.add_callback_handler(screen)
+    if run.task().runs_in != ANY:  # otherwise, the entrance would have nothing to read
+        click.get_current_context().call_on_close(partial(disconnect_all, state))
+        try:
+            hosts.choose()
+            connect_all(state)
+            ctx_host.set(inventory.get_active_hosts()[0])
+            preflight.enter()
+        finally:
+            screen.close()
+    return run.cluster()
+
+
+def primary() -> Node:
+    """Return the primary that the entrance has found."""
+    return member(getattr(leader(preflight.survey().members), "name", "the primary"))
+
+
+def member(name: str) -> Node:
+    """Return a host that has passed the entrance."""
+    if name not in preflight.survey().nodes:
+        raise ClusterError(f"could not connect to {name}", "Try ssh to it as the deploying user.")
+    return preflight.survey().nodes[name]
+
+
+def require_host(cluster: Cluster, name: str, group: str = "") -> Host:
+    """Return a host; raises ClusterError if the group does not have it ("" is all hosts)."""
+    names = [host.name for host in cluster.group(group)]
+    if name not in names:
+        raise ClusterError(f"there is no host {name}", f"Hosts are {', '.join(names)}.")
+    return cluster.host(name)
+
+
+def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> str:
+    """Return the first host on which a command succeeds. It does not wait for the others.
+
+    + test: can contain {address}
+    """
+
+    def start_on(host: Host) -> Process:
+        script = test.format(address=host.address)
+        script += f" || exit 1; sudo -n true || exit {NEEDS_PASSWORD}"
+        words, null = _ssh(host.name, shlex.join(["sh", "-c", script])), subprocess.DEVNULL
+        return subprocess.Popen(words, stdin=null, stdout=null, stderr=null)
+
+    tries = {host.name: start_on(host) for host in candidates}
+    waits = {gevent.spawn(process.wait): name for name, process in tries.items()}
+    for done in gevent.iwait([*waits]):
+        if done.value in (0, NEEDS_PASSWORD):
+            if done.value:
+                _without_sudo.add(waits[done])
+            for process in tries.values():
+                process.kill()
+            return waits[done]
+    down = [name for name, process in tries.items() if process.returncode == NO_LOGIN]
+    problems = [problem] if len(down) < len(tries) else []
+    problems += [f"could not log in to {name}" for name in down]
+    raise ClusterError("; ".join(problems), "Look at `pgha check`, and try ssh to the host.")
+
+
+def find_member(cluster: Cluster, is_replica: bool = False) -> str:
+    """Return the primary, or a replica that is streaming."""
+    curl = f"{PATRONI_CURL} https://{{address}}:{cluster.patroni.rest_port}"
+    test = f"{curl}/replica | grep -q streaming" if is_replica else f"{curl}/leader"
+    problem = "no replica is streaming" if is_replica else "there is no primary"
+    return find(cluster.postgres_members, test, problem)
+
+
+def start(name: str, words: Sequence[str], user: str = "postgres", **streams: Any) -> Process:
+    """Start a program on a host, without a terminal. Its stdin is a pipe."""
+    command, password = _sudo(words, user), ""
+    if name in _without_sudo or os.environ.get(connection.SUDO_PASSWORD):
+        password = f"{connection.sudo_password(name)}\n"
+        command = shlex.join(["sh", "-c", _sudo(words, user, f"{{ {ASKPASS}") + "; }"])
+    process = subprocess.Popen(_ssh(name, command), stdin=subprocess.PIPE, **streams)
+    if process.stdin and password:
+        process.stdin.write(password.encode())
+        process.stdin.flush()
+    return process
+
+
+def execute(name: str, words: Sequence[str], user: str = "postgres") -> NoReturn:
+    """Run a program on a host with this program's input, and exit with its status."""
+    sys.stdout.flush()
+    has_terminal, has_passed = sys.stdin.isatty() and sys.stdout.isatty(), preflight.survey().nodes
+    if not has_passed and (has_terminal or name not in _without_sudo):  # sudo can ask by itself
+        arguments = _ssh(name, _sudo(words, user), has_terminal)
+        os.execvp(arguments[0], arguments)  # noqa: S606  # a list, without a shell
+    # This process stays, since it may hold the lock.
+    sys.exit(_feed(start(name, words, user), "true" if has_passed else "cat"))
+
+
+def call(name: str, words: Sequence[str]) -> int:
+    """Run a program on a host with this program's input or terminal, and return its status."""
+    if sys.stdin.isatty() and sys.stdout.isatty():
+        return subprocess.call(_ssh(name, _sudo(words, "postgres"), has_terminal=True))
+    return _feed(start(name, words), "cat")
+
+
+def _feed(process: Any, source: str) -> int:
+    copy = subprocess.Popen([source], stdout=process.stdin)
+    process.stdin.close()
+    status: int = process.wait()
+    copy.kill()
+    return status
+
+
+def _sudo(words: Sequence[str], user: str, sudo: str = "exec sudo") -> str:
+    as_user = "" if user == "root" else f"-u {user} {CLEAN} "
+    return f"cd / && {sudo} {as_user}{shlex.join(words)}"
+
+
+def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
+    """Return the command that logs in as pyinfra does, with the data of the inventory."""
+    host = inventory.get_host(name)
+    kind = type(host.connector).__name__
+    if kind == "LocalConnector":
+        return ["sh", "-c", command]
+    if kind != "SSHConnector":
+        raise ClusterError(f"{name} is not reached over SSH", "Log in to it yourself.")
+    data = host.data
+    known_hosts, check = data.get("ssh_known_hosts_file"), connection.host_key_checking(host)
+    options = {
+        "-l": data.get("ssh_user"),
+        "-p": data.get("ssh_port"),
+        "-i": data.get("ssh_key"),
+        "-F": data.get("ssh_config_file"),
+        "-o": known_hosts and f"UserKnownHostsFile={known_hosts}",
+    }
+    given = [word for key, value in options.items() if value for word in (key, str(value))]
+    return [
+        "ssh", "-t" if has_terminal else "-T", "-q", "-o", f"ConnectTimeout={CONNECT_SECONDS}",
+        "-o", "ServerAliveInterval=15", "-o", f"StrictHostKeyChecking={check}",
+        *given, str(data.get("ssh_hostname") or name), command,
+    ]  # fmt: skip

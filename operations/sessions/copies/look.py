@@ -1,0 +1,30 @@
+"""A read-only session on the cluster as it was."""
+
+import shutil
+import signal
+import subprocess
+from collections.abc import Sequence
+
+from operations import sessions
+from operations.procedures.restore.source import BackupSource
+from operations.sessions.copies import server, tunnel
+from operations.util.screen import tell
+from pgha.postgres.session import OLDEST, options
+from pgha.procedures.restore.targets import Target
+
+
+def psql(source: BackupSource, target: Target, name: str, arguments: Sequence[str]) -> int:
+    """Run psql on a copy, and return its exit status."""
+    words = ["psql", "-v", "PROMPT1=%/ (copy)%R%x%# ", *arguments]
+    read_only = options(OLDEST, "limits", default_transaction_read_only="on")
+    with server.running(source, target, name) as copy:
+        tell(f"This is a read-only copy ({target}). It is removed when the session ends.")
+        signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C only cancels a query
+        if shutil.which("psql"):
+            with tunnel.listen() as listener, tunnel.serving(copy, listener):
+                variables = tunnel.admit(copy, "postgres", listener.getsockname()[1])
+                return subprocess.call(words, env=variables | {"PGOPTIONS": read_only})
+        tell(f"This machine has no psql, so the files of \\copy and -f are on {source.host}.")
+        env = ["env", "PSQL_HISTORY=/dev/null", f"PGOPTIONS={read_only}", f"PGDATABASE={name}"]
+        login = [f"PGHOST={copy.folder}", f"PGPORT={copy.port}"]
+        return sessions.call(source.host, [*env, *login, *words])

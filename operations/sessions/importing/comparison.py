@@ -1,0 +1,145 @@
+"""Compare both sides: their schemas, and the rows and a checksum of each table."""
+
+import json
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from operations.sessions.importing import access, replication
+from operations.sessions.importing.catalog import Relation
+from operations.sessions.importing.definitions import Schemas
+from operations.sessions.importing.move import Move, Side
+from operations.util.screen import step
+from pgha.sql import name_of
+from pgha.text import count, some
+
+SNAPSHOT = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1"
+# How long writes to a table wait for the follower. If this run freezes, the server ends its lock.
+HELD_SECONDS, TRIES = 1, 5
+IF_FROZEN = "SET LOCAL idle_in_transaction_session_timeout = '5s'"
+LAG_SECONDS = 10
+LARGE_OBJECTS = Relation("pg_catalog", "pg_largeobject_metadata")
+
+
+@dataclass(frozen=True)
+class Result:
+    """A table on both sides.
+
+    + rows: of the writer, and of the follower
+    + is_exact: both sides were read after the same commit. If not, a difference means nothing.
+    + seconds: that reading the table took
+    """
+
+    table: Relation
+    rows: tuple[int, int]
+    is_equal: bool
+    is_exact: bool
+    seconds: float
+
+
+def schemas(move: Move) -> tuple[Schemas, list[str]]:
+    """Return both schemas, and how they differ. Logical replication does not copy their changes."""
+    with step("compare the schemas"):
+        both = Schemas(move)
+        return both, [*both.differences(), *access.differences(move)]
+
+
+def checksum(table: Relation, as_utf8: bool = False) -> str:
+    """Return the query for the number of rows and their checksum, whatever their order is."""
+    columns = ", ".join(map(name_of, table.columns))
+    if table == LARGE_OBJECTS:
+        columns = "oid, sha256(lo_get(oid))"
+    text = f"ROW({columns})::text"
+    if as_utf8:
+        text = f"encode(convert_to({text}, 'UTF8'), 'hex')"
+    return (
+        f'SELECT jsonb_build_array(count(*), sum(hashtextextended({text} COLLATE "C", 0)))'
+        f" FROM ONLY {table.sql}"
+    )
+
+
+class Comparison:
+    """The side that has the writes, and its copy."""
+
+    def __init__(self, writer: Side, follower: Side) -> None:
+        self.writer, self.follower = writer, follower
+        self._sessions = writer.session, follower.session
+        encodings = {s.value("SELECT getdatabaseencoding()") for s in self._sessions}
+        self._as_utf8 = len(encodings) > 1
+
+    def table(self, table: Relation, is_exact: bool = True) -> Result:
+        """Compare a table as both sessions see it now."""
+        began = time.monotonic()
+        for session in self._sessions:
+            session.send(checksum(table, self._as_utf8))
+        first, second = (json.loads(session.receive()) for session in self._sessions)
+        seconds = time.monotonic() - began
+        return Result(table, (first[0], second[0]), first == second, is_exact, seconds)
+
+    def tables(self, tables: Sequence[Relation], is_live: bool) -> list[Result]:
+        """Compare tables, and show the progress.
+
+        + is_live: the writer may be changing them
+        """
+        results: list[Result] = []
+        with step("compare the tables") as progress:
+            for table in tables:
+                progress.detail = f"{len(results)} of {len(tables)}: {some([str(table)])}"
+                results.append(self._live_table(table) if is_live else self.table(table))
+            progress.detail = count(len(results), "table")
+        return results
+
+    def _live_table(self, table: Relation) -> Result:
+        is_exact = self._take_snapshots(table)
+        result = self.table(table, is_exact)
+        for session in self._sessions:
+            session.run("COMMIT")
+        return result
+
+    def _take_snapshots(self, table: Relation) -> bool:
+        """Let both sessions see a table after the same commit; return whether that has worked.
+
+        Writes to this table wait until the follower has applied all earlier ones, usually for
+        milliseconds. They continue while the table is read.
+        """
+        lock = self.writer.second_session
+        for _ in range(TRIES):
+            if not replication.catch_up(self.writer, self.follower, LAG_SECONDS):
+                break
+            if not lock.try_to_lock(f"{IF_FROZEN}; LOCK TABLE ONLY {table.sql} IN SHARE MODE"):
+                break
+            is_exact = replication.catch_up(self.writer, self.follower, HELD_SECONDS)
+            if is_exact:
+                for session in self._sessions:
+                    session.run(SNAPSHOT)
+            lock.run("COMMIT")
+            if is_exact:
+                return True
+        return False
+
+    def differences(self, results: Sequence[Result]) -> list[str]:
+        """Return a line for each of the first tables that differ."""
+        lines = [
+            f"{some([str(result.table)])}: "
+            + (
+                f"{count(result.rows[0], 'row')} on both sides, but the checksums differ"
+                if result.rows[0] == result.rows[1]
+                else f"{count(result.rows[0], 'row')} in {self.writer},"
+                f" {result.rows[1]:,} in {self.follower}"
+            )
+            for result in results
+            if result.is_exact and not result.is_equal
+        ]
+        return lines if len(lines) <= 20 else [*lines[:20], f"and {len(lines) - 20} more tables"]
+
+
+def undecided(results: Sequence[Result]) -> list[Result]:
+    """Return the tables that were too busy to be compared."""
+    return [result for result in results if not (result.is_equal or result.is_exact)]
+
+
+def summary(results: Sequence[Result]) -> str:
+    """Return how many tables and rows are equal."""
+    equal = [result for result in results if result.is_equal]
+    rows = count(sum(result.rows[0] for result in equal), "row")
+    return f"{len(equal)} of {count(len(results), 'table')} are equal, with {rows}"

@@ -1,0 +1,56 @@
+"""Import a small database at once, with pg_dump. This changes nothing at the source."""
+
+import click
+
+from operations.sessions.importing import catalog, comparison, schema, settings, start
+from operations.sessions.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
+from operations.sessions.importing.move import Move
+from operations.util.screen import show, step
+from pgha.errors import ClusterError
+from pgha.text import some
+
+
+def copy(move: Move) -> bool:
+    """Copy and compare the database; return False if the source has changed meanwhile."""
+    source = move.source.session
+    server = catalog.server(source)
+    is_new = not (
+        move.primary.has_database(move.state.database) and catalog.has_objects(move.copy.session)
+    )
+    if is_new:
+        start.create_database(move)
+    # pg_dump and the comparison see the same rows, even if the source is in use.
+    source.run(SNAPSHOT)
+    if is_new:
+        with step("copy the database"):
+            schema.restore(move, source.value("SELECT pg_export_snapshot()"))
+    start.give_to_owner(move)
+    with step("analyze"):
+        move.copy.session.run("ANALYZE")
+    tables = [
+        table
+        for table in catalog.relations(source)
+        if table.kind == "r" and not (table.is_unlogged and server["in_recovery"])
+    ]
+    tables += [LARGE_OBJECTS] if server["large_objects"] else []
+    both = Comparison(move.source, move.copy)
+    differences = comparison.schemas(move)[1]
+    results = [] if differences else both.tables(tables, is_live=False)
+    source.run("COMMIT")
+    if differences := differences or both.differences(results):
+        show("Differences:", differences)
+        raise ClusterError(
+            "the copy differs from the source",
+            "Stop the applications of the source, run `pgha import --cancel`, and import again.",
+        )
+    with step("look for later writes"):
+        changed = [str(table) for table in tables if not both.table(table).is_equal]
+    move.primary.forget(move.state)
+    click.echo(f"\nThe database {move.state.database} is copied: {comparison.summary(results)}.")
+    if changed:
+        click.echo(
+            f"The source has changed since then, and the copy lacks these writes: {some(changed)}."
+            "\nFor a complete copy, drop this one, stop the applications, and import again."
+        )
+    settings.show_missing(move)
+    return not changed

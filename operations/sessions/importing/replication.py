@@ -1,0 +1,141 @@
+"""Logical replication from one side to the other. Each function can be repeated."""
+
+import json
+from collections.abc import Mapping
+
+from operations.sessions.importing import address, catalog, obstacles
+from operations.sessions.importing.move import Side
+from operations.sessions.psql import Session
+from operations.util.wait import within
+from pgha.errors import ClusterError
+from pgha.sql import literal
+
+# A commit that flushes the WAL before it, and that no subscriber receives: it changes no table.
+MARK = "SELECT to_jsonb(pg_current_wal_insert_lsn()) FROM lo_unlink(lo_create(0))"
+RELEASED_SECONDS = 60
+
+
+def publish(side: Side) -> None:
+    """Publish all tables. FOR ALL TABLES would need a superuser."""
+    tables = catalog.replicated_tables(side.session)
+    for problem in obstacles.of_tables(tables):
+        raise ClusterError(f"cannot replicate all tables of {side}", problem)
+    rows = side.session.rows(f"SELECT * FROM pg_publication_tables WHERE pubname = '{side.name}'")
+    published = {(row["schemaname"], row["tablename"]) for row in rows}
+    if not side.session.value(f"SELECT true FROM pg_publication WHERE pubname = '{side.name}'"):
+        side.session.run(f"CREATE PUBLICATION {side.name}")
+    new = [f"ONLY {table.sql}" for table in tables if (table.schema, table.name) not in published]
+    if new:
+        side.session.run(f"ALTER PUBLICATION {side.name} ADD TABLE {', '.join(new)}")
+
+
+def create_slot(side: Side, in_cluster: bool) -> None:
+    """Keep all changes from now on. This waits for the server's open transactions."""
+    if slot(side) is None:
+        # The cluster's replicas keep a copy, so that the way back survives a failover.
+        failover = ", failover => true" if in_cluster else ""
+        side.session.run(
+            f"SELECT pg_create_logical_replication_slot('{side.name}', 'pgoutput'{failover})"
+        )
+
+
+def slot(side: Side) -> dict[str, int] | None:
+    """Return how many bytes of WAL the slot `retains`, and how many are `unconfirmed`."""
+    rows = side.session.rows(
+        "SELECT pg_current_wal_lsn() - restart_lsn AS retains,"
+        " pg_current_wal_lsn() - confirmed_flush_lsn AS unconfirmed FROM pg_replication_slots"
+        f" WHERE slot_name = '{side.name}' AND restart_lsn IS NOT NULL"
+    )
+    return rows[0] if rows else None
+
+
+def drop_slot(side: Side) -> None:
+    own = f"FROM pg_replication_slots WHERE slot_name = '{side.name}'"
+
+    def is_dropped() -> bool:
+        side.session.run(f"SELECT pg_drop_replication_slot(slot_name) {own} AND NOT active")
+        return not side.session.value(f"SELECT true {own}")
+
+    if not within(is_dropped, RELEASED_SECONDS):
+        raise ClusterError(
+            f"could not drop the replication slot {side.name} in {side}: it is in use",
+            "End its process (active_pid in pg_replication_slots), and run the same command again.",
+        )
+
+
+def unpublish(side: Side) -> None:
+    drop_slot(side)
+    side.session.run(f"DROP PUBLICATION IF EXISTS {side.name}")
+
+
+def subscribe(side: Side, login: Mapping[str, str], copies: bool) -> None:
+    """Create the subscription, disabled. This shows that the side can connect to the other one.
+
+    + copies: the rows that exist already
+    """
+    # synchronous_commit stays off. One process applies all commits, and could not follow a busy
+    # source if each one waited for a replica. So a failover can lose rows of the copy, which the
+    # comparison before each switch finds. Saving the switch waits for all WAL before it.
+    options = f"enabled = false, create_slot = false, copy_data = {copies}"
+    if side.session.value("SELECT current_setting('server_version_num')::int >= 160000"):
+        # `has_applied` relies on transactions that arrive one after the other.
+        options += ", streaming = off"
+        # The policies would apply to the owner of the table, who applies the changes otherwise.
+        if any(table.forces_policies for table in catalog.relations(side.session)):
+            options += ", run_as_owner = true"
+    side.session.run_secret(
+        f"CREATE SUBSCRIPTION {side.name} CONNECTION {literal(address.conninfo(login))}"
+        f" PUBLICATION {side.name} WITH ({options})"
+    )
+
+
+def is_subscribed(side: Side) -> bool:
+    query = f"SELECT true FROM pg_subscription WHERE subname = '{side.name}'"
+    return bool(side.session.value(query))
+
+
+def enable(side: Side) -> None:
+    side.session.run(f"ALTER SUBSCRIPTION {side.name} ENABLE")
+
+
+def unsubscribe(side: Side) -> None:
+    """Drop the subscription, also if the other side is unreachable. Its slot stays."""
+    if is_subscribed(side):
+        alter = f"ALTER SUBSCRIPTION {side.name}"
+        side.session.run(
+            f"{alter} DISABLE; {alter} SET (slot_name = NONE); DROP SUBSCRIPTION {side.name}"
+        )
+
+
+def copied_tables(side: Side) -> tuple[int, int]:
+    """Return how many tables the subscription has copied, and how many it has."""
+    (row,) = side.session.rows(
+        "SELECT count(*) FILTER (WHERE srsubstate = 'r') AS copied, count(*) AS all FROM"
+        " pg_subscription_rel JOIN pg_subscription s ON s.oid = srsubid"
+        f" WHERE subname = '{side.name}'"
+    )
+    return row["copied"], row["all"]
+
+
+def mark(session: Session) -> str:
+    """Return a position in the WAL that is behind every commit so far."""
+    return str(json.loads(session.run(MARK)))
+
+
+def has_applied(side: Side, position: str) -> bool:
+    """Return whether every commit before a mark is visible on this side.
+
+    The subscription applies each transaction before it receives anything of the next one.
+    """
+    return bool(
+        side.session.value(
+            f"SELECT bool_or(received_lsn > '{position}') FROM pg_stat_subscription"
+            f" WHERE subname = '{side.name}' AND relid IS NULL"
+        )
+    )
+
+
+def catch_up(writer: Side, follower: Side, seconds: float) -> bool:
+    """Return whether the follower has applied all commits until now in time."""
+    position = mark(writer.session)
+    return within(lambda: has_applied(follower, position), seconds)

@@ -1,0 +1,87 @@
+"""Load a whole database of the copy into the cluster, under its own name or a new one."""
+
+from contextlib import closing
+
+import click
+
+from operations.sessions.put_back.copy import Database
+from operations.util.screen import show, step
+from pgha.errors import ClusterError
+from pgha.sql import literal, name_of
+from pgha.text import printable, size
+
+# Until it is complete, a database has this comment, and only superusers can connect to it.
+UNFINISHED = "pgha is restoring this database"
+PROPERTIES = """
+SELECT datconnlimit, shobj_description(oid, 'pg_database') AS comment, pg_database_size(oid) AS size
+FROM pg_database WHERE datname = {}
+"""
+
+
+def make_room(live: Database) -> None:
+    """Drop what an interrupted run has left, and refuse to replace any other database."""
+    with closing(live.other().session) as session:
+        session.run(
+            "SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database"
+            f" WHERE datconnlimit = 0 AND shobj_description(oid, 'pg_database') = '{UNFINISHED}'"
+            " \\gexec\n"
+        )
+        if session.rows(PROPERTIES.format(literal(live.name))):
+            raise ClusterError(
+                f"cannot put back the database {live.name}: it exists",
+                "Name the tables to put back, or use --load for a copy with another name. If it"
+                " was created again after the accident, rename it first.",
+            )
+
+
+def load(copy: Database, live: Database) -> None:
+    name, shared = name_of(live.name), live.other().session
+    left_out = _leave_out(
+        copy, shared.value("current_setting('cron.database_name', true)") == live.name
+    )
+    (old,) = copy.session.rows(PROPERTIES.format(literal(copy.name)))
+    copy.session.close()
+    # pg_dump --create takes all of this from the copy.
+    with closing(copy.other("template1").session) as session:
+        if copy.name != live.name:
+            session.run(f"ALTER DATABASE {name_of(copy.name)} RENAME TO {name}")
+        session.run(_properties(name, 0, UNFINISHED))
+    dump = copy.other(live.name).command("pg_dump", "--create", "--no-subscriptions")
+    with step("load the database") as line:
+        shared.feed(copy.output(dump), line)
+    with step("analyze"):
+        shared.run(f"ANALYZE; {_properties(name, old['datconnlimit'], old['comment'])}")
+    what = "is back" if copy.name == live.name else f"is loaded as {live.name}"
+    click.echo(f"\nThe database {copy.name} {what}, with {size(old['size'])}.")
+    show("Left out:", map(printable, left_out))
+
+
+def _properties(name: str, limit: int, comment: str | None) -> str:
+    return (
+        f"BEGIN; ALTER DATABASE {name} CONNECTION LIMIT {limit};"
+        f" COMMENT ON DATABASE {name} IS {literal(comment or '')}; COMMIT"
+    )
+
+
+def _leave_out(copy: Database, may_have_cron: bool) -> list[str]:
+    """Remove from the copy what the new database cannot have; return all that it will lack."""
+    query = """
+        SELECT format('subscription %I, which would take changes from its publisher', subname) line
+        FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
+        WHERE datname = current_database()
+        UNION ALL SELECT format('the rows of %s: backups have no unlogged rows', oid::regclass)
+        FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'
+    """
+    lines = [row["line"] for row in copy.session.rows(query)]
+    cron = "SELECT true FROM pg_extension WHERE extname = 'pg_cron'"
+    if not may_have_cron and copy.session.value(cron):
+        objects = (
+            "SELECT DISTINCT pg_describe_object(classid, objid, 0) line FROM pg_depend,"
+            " pg_identify_object(classid, objid, 0) WHERE schema NOT IN ('cron', 'pg_toast')"
+            " AND classid IN ('pg_class'::regclass, 'pg_proc'::regclass)"
+        )
+        copy.session.run(f"CREATE TEMP TABLE old AS {objects}; DROP EXTENSION pg_cron CASCADE")
+        lines.append("pg_cron and its jobs, which only one database of a cluster can have")
+        dropped = copy.session.rows(f"TABLE old EXCEPT {objects}")
+        lines += [f"{row['line']}, which needs pg_cron" for row in dropped]
+    return lines

@@ -1,0 +1,83 @@
+"""`pgha why`: explain a change of the primary, and write a file for the post-mortem."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import closing
+from itertools import count
+from math import inf
+from pathlib import Path
+
+import click
+
+from operations.sessions.journals import Journals
+from operations.util import manual
+from pgha.cluster import Cluster
+from pgha.errors import ClusterError
+from pgha.procedures.why.events import Event, Kind
+from pgha.procedures.why.incident import Incident
+from pgha.procedures.why.promotions import Promotion
+from pgha.procedures.why.report import Report, is_healthy, local
+from pgha.text import listed
+
+NEAR_SECONDS = 900
+
+
+def explain(cluster: Cluster, time: float | None) -> None:
+    """Print the report of the last change of the primary, or of the one nearest to a time."""
+    with closing(Journals(cluster)) as journals:
+        promotions, members = journals.promotions, journals.members
+        if not journals.shells.keys() & cluster.rest_urls:
+            raise ClusterError(
+                "could not read the journal of any database host",
+                "Try ssh to one as the deploying user, and `sudo journalctl` there.",
+            )
+        is_recent = promotions and journals.now - promotions[-1].at < cluster.patroni.ttl
+        if not (is_recent or any(map(is_healthy, members.values()))):
+            promotions.append(Promotion(journals.now, ""))
+        if not promotions:
+            click.echo("The journals and Patroni's history show no change of the primary.")
+            return
+        chosen = promotions[-1] if time is None else min(promotions, key=lambda p: abs(p.at - time))
+        before = max((p for p in promotions if p < chosen), default=Promotion(0, ""))
+        end = min((p.at for p in promotions if p > chosen), default=inf)
+        events = journals.around(chosen.at, before.at)
+    unread = [host.name for host in cluster.hosts if host.name not in journals.shells]
+    own = [event for event in events if before.at < event.at < end]
+    incident = Incident(own, chosen.at, chosen.host, cluster.patroni.loop_wait + 3, before.host)
+    notes = [*_gaps(journals, events, unread), *_others(promotions, chosen)]
+    report = Report(cluster, incident, members, unread, notes)
+    if time is not None and abs(chosen.at - time) > NEAR_SECONDS:
+        click.echo(f"No change is known around {local(time):%F %R %Z}. This is the nearest one.\n")
+    click.echo(manual.with_commands(report.text()))
+    name = f"why-{cluster.general.name}-{local(chosen.at):%Y%m%d-%H%M%S}"
+    try:
+        path = save(name, report.markdown())
+    except OSError as error:
+        raise ClusterError(
+            f"could not write {name}.md: {error.strerror}", "Run this in another folder, with -c."
+        ) from None
+    click.echo(f"\nFor the post-mortem: {path}")
+
+
+def save(name: str, text: str) -> Path:
+    """Write a file. One with another text stays, since it may have a reader's additions."""
+    paths = (Path(f"{name}-{number}.md" if number > 1 else f"{name}.md") for number in count(1))
+    path = next(path for path in paths if not path.exists() or path.read_bytes() == text.encode())
+    path.write_bytes(text.encode())
+    return path
+
+
+def _gaps(journals: Journals, events: Sequence[Event], unread: Sequence[str]) -> Iterator[str]:
+    if unread:
+        yield f"The journal of {listed(unread)} could not be read."
+    if cut := sorted({event.host for event in events if event.kind is Kind.CUT_OFF}):
+        yield f"The journal of {listed(cut)} was read only in part, since that took too long."
+    for name, seconds in sorted(journals.ahead.items()):
+        offset = f"{abs(seconds):.1f} s {'ahead' if seconds > 0 else 'behind'}"
+        yield f"The clock of {name} is {offset} now. Its times here are corrected by that."
+
+
+def _others(promotions: Sequence[Promotion], chosen: Promotion) -> Iterator[str]:
+    others = (each for each in promotions if each != chosen and each.host)
+    if nearest := sorted(sorted(others, key=lambda each: abs(each.at - chosen.at))[:3]):
+        times = ", ".join(f"{local(at):%F %T} ({host})" for at, host in nearest)
+        yield f"Other changes, for `pgha why TIME`: {times}."
