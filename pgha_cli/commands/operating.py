@@ -8,6 +8,7 @@ import sys
 from argparse import ArgumentParser
 from collections.abc import Sequence
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from time import time
 
@@ -15,7 +16,7 @@ import click
 
 from operations import sessions
 from operations.procedures.restore.source import own_repository
-from operations.sessions.copies import look, migration
+from operations.sessions.copies import look, migration, tool
 from operations.sessions.reconnect import reconnect
 from operations.sessions.restart import reinit, restart
 from pgha.cluster import SOCKET_DIR
@@ -92,14 +93,24 @@ def _past(at: str | None, before: str | None, replica: bool) -> Target:
 @click.option("--database", metavar="NAME", help="By default, that of the application.")
 @click.option("--max-lock", metavar="TIME", help="Exit with 3 if a table is blocked for longer.")
 @click.option("--json", "is_json", is_flag=True, help="Print JSON.")
+@click.option(
+    "--unconfined", is_flag=True, help="Let the command reach the network and production."
+)
 @YES
 def try_migration(
-    words: Sequence[str], database: str | None, max_lock: str | None, is_json: bool, yes: bool
+    words: Sequence[str],
+    *,
+    database: str | None,
+    max_lock: str | None,
+    is_json: bool,
+    unconfined: bool,
+    yes: bool,
 ) -> None:
     """Run a migration on a copy, and report what it would block.
 
-    The copy has the newest data. A command runs on this machine, where it reaches only the copy. It
-    gets DATABASE_URL and the variables of libpq. The exit status is 1 if the migration fails.
+    The copy has the newest data. A command runs on this machine, without a network, which needs
+    Linux with namespaces. It gets DATABASE_URL and the variables of libpq. The exit status is 1 if
+    the migration fails.
 
     \b
         pgha try add-index.sql
@@ -108,11 +119,15 @@ def try_migration(
     limit, path = math.inf if max_lock is None else parse_limit(max_lock), Path(words[0])
     is_file = path.suffix.lower() == ".sql" or (path.exists() and not shutil.which(words[0]))
     if is_file and words[1:]:
-        raise click.UsageError("Name one file. For several: pgha try -- psql -f A.sql -f B.sql")
-    from_file = migration.of_file(path) if is_file else None
+        several = "pgha try -- psql -v ON_ERROR_STOP=1 -f A.sql -f B.sql"
+        raise click.UsageError(f"Name one file. For several: {several}")
+    is_confined = is_file or not unconfined
+    start = migration.of_file(path) if is_file else partial(tool.run, words, is_confined)
     cluster = enter("try", not yes)
+    if not is_file:
+        tool.check(words, cluster, is_confined)
     source, name = own_repository(cluster, None), database or cluster.app.database
-    report = migration.measure(source, name, from_file or migration.of_command(words))
+    report = migration.measure(source, name, start, is_confined)
     lines = [json.dumps(report.document(limit), indent=2)] if is_json else report.lines(limit)
     click.echo("\n".join(lines))
     sys.exit(report.exit_status(limit))

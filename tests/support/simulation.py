@@ -32,7 +32,7 @@ from operations import checks, run, sessions
 from operations.checks import reads
 from operations.procedures import drill
 from operations.sessions import accidents, put_back
-from operations.sessions.copies import look, migration
+from operations.sessions.copies import look, migration, tool
 from operations.sessions.importing import actions
 from operations.util import other_site, reading
 from pgha.cluster import Cluster
@@ -423,7 +423,7 @@ def _replace_sessions(simulation: Simulation) -> None:
     for name in ("begin", "show", "move_writes", "finish"):
         setattr(actions, name, note)
     accidents.show = put_back.restore = note  # type: ignore[assignment]
-    look.psql, migration.of_command = note, note  # type: ignore[assignment]
+    look.psql, tool.check = note, note  # type: ignore[assignment]
     migration.measure = lambda *_: Report("app", note(), [])
     vars(looking)["explain"] = note
     drill._run_trials = lambda *_: note() or []

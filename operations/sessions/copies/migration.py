@@ -2,25 +2,20 @@
 
 import codecs
 import json
-import shutil
-import socket
 import subprocess
-import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 from operations import sessions
 from operations.procedures.restore.source import BackupSource
-from operations.sessions.copies import isolated, server, tunnel
+from operations.sessions.copies import server
 from operations.sessions.put_back.copy import Database
-from operations.util.screen import confirm, step, tell
+from operations.util.screen import step
 from pgha import PROJECT
 from pgha.errors import ClusterError
 from pgha.procedures.migration import log
 from pgha.procedures.migration.report import Report
 from pgha.procedures.restore.targets import Target
-from pgha.text import printable
 
 Migration = Callable[[Database, str], int]
 """Runs on a copy as a role, and returns an exit status."""
@@ -36,7 +31,7 @@ WHERE c.oid >= 16384 AND relkind NOT IN ('S', 'c') AND relnamespace <> 'pg_toast
 """
 
 
-def measure(source: BackupSource, name: str, migration: Migration) -> Report:
+def measure(source: BackupSource, name: str, migration: Migration, is_confined: bool) -> Report:
     with server.running(source, Target("latest"), name) as copy:
         session, observer = copy.session, copy.other(name).session
         owner, relations = session.value(OWNER), session.rows(RELATIONS)
@@ -57,12 +52,13 @@ def measure(source: BackupSource, name: str, migration: Migration) -> Report:
         texts = (line.decode(errors="replace") for line in lines if line.endswith(b"\n"))
         statements = log.statements(map(json.loads, texts), known)
     if not statements:
+        result = "nothing was tried" if is_confined else "another database may have been migrated"
         raise ClusterError(
-            "the copy saw no session that ran a statement, so nothing was tried",
+            f"the copy saw no session that ran a statement, so {result}",
             "A command has to connect with DATABASE_URL, or with PGHOST and the other variables of"
             ' libpq. See "Try a migration" in docs/copies.md.',
         )
-    return Report(name, status, statements)
+    return Report(name, status, statements, is_confined)
 
 
 def of_file(path: Path) -> Migration:
@@ -90,42 +86,3 @@ def of_file(path: Path) -> Migration:
         return process.returncode
 
     return run
-
-
-def of_command(words: Sequence[str]) -> Migration:
-    """Return the migration of a command. It asks first if that could reach production."""
-    if not shutil.which(words[0]):
-        hint = "Name a file with SQL, or a command after --."
-        raise ClusterError(f"there is no file or program {words[0]}", hint)
-    test, private = _start_isolated(["true"], 0, stderr=subprocess.PIPE)
-    reason = test.communicate()[1].decode(errors="replace").strip()
-    if not private:
-        tell(f"Warning: this machine cannot keep the command from the network: {reason}.")
-        confirm("If it ignores DATABASE_URL and PGHOST, it migrates the database in its settings")
-
-    def run(copy: Database, role: str) -> int:
-        tell(f"Running {words[0]} on the copy, as the role {printable(role)}.")
-        with tunnel.listen() as shared:
-            port = shared.getsockname()[1]
-            options: dict[str, Any] = {"env": tunnel.admit(copy, role, port), "stdout": sys.stderr}
-            if private:
-                process, listener = _start_isolated(words, port, **options)
-            else:
-                process, listener = subprocess.Popen(words, **options), None
-            with tunnel.serving(copy, listener or shared):
-                return process.wait()
-
-    return run
-
-
-def _start_isolated(
-    words: Sequence[str], port: int, **options: Any
-) -> tuple[sessions.Process, socket.socket | None]:
-    """Start a command, and return the only socket that it reaches; None if it did not start."""
-    own, other = socket.socketpair()
-    with own:
-        with other:
-            helper = [sys.executable, "-I", isolated.__file__, str(other.fileno()), str(port)]
-            process = subprocess.Popen([*helper, *words], pass_fds=[other.fileno()], **options)
-        descriptors = socket.recv_fds(own, 1, 1)[1]
-    return process, socket.socket(fileno=descriptors[0]) if descriptors else None

@@ -33,6 +33,7 @@ class Report:
     database: str
     status: int
     statements: Sequence[Statement]
+    is_confined: bool = True
 
     @property
     def blocks(self) -> list[Block]:
@@ -46,7 +47,16 @@ class Report:
             return 1
         return TOO_LONG if is_too_long else 0
 
+    def reservations(self) -> dict[str, str]:
+        """Return what the copy cannot show, by kind."""
+        if self.is_confined:
+            return {}
+        return {"unconfined": "the command was not confined, so it may have changed production"}
+
     def verdict(self, limit: float) -> str:
+        return "; ".join([self._result(limit), *self.reservations().values()])
+
+    def _result(self, limit: float) -> str:
         long = [each for each in self.blocks if each.seconds >= min(limit, NOTICED_SECONDS)]
         if long:
             first = long[0]
@@ -85,6 +95,7 @@ class Report:
             "exit_status": self.status,
             "statements": [asdict(each) for each in self.statements if _matters(each)],
             "longest_lock_seconds": max((block.seconds for block in self.blocks), default=0),
+            "reservations": self.reservations(),
             "note": ESTIMATES,
             "verdict": self.verdict(limit),
         }

@@ -118,14 +118,3 @@ def test_an_unusable_file_is_refused_before_the_restore(tmp_path, content, probl
     (tmp_path / "a.sql").write_bytes(content)
     with pytest.raises(ClusterError, match=problem):
         migration.of_file(tmp_path / "a.sql")
-
-
-def test_a_machine_without_namespaces_asks_first(monkeypatch, tmp_path):
-    (tmp_path / "fails.py").write_text("raise SystemExit('unshare: not permitted')")
-    said = list[str]()
-    monkeypatch.setattr("operations.sessions.copies.isolated.__file__", f"{tmp_path}/fails.py")
-    for name in ("tell", "confirm"):
-        monkeypatch.setattr(migration, name, said.append)
-    migration.of_command(["true"])
-    assert "unshare: not permitted" in said[0]
-    assert "ignores DATABASE_URL" in said[1]
