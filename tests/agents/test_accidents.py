@@ -18,7 +18,7 @@ from tests.support import wal_search
 from tests.support.accidents import FIRST, SECOND, SETUP, TABLE, plant
 from tests.support.local_postgres import BINARIES, needs_postgres
 
-pytestmark = needs_postgres
+pytestmark = [pytest.mark.slow, needs_postgres]
 OPTIONS = f"-h '' -F {wal_search.OPTIONS}"
 
 

@@ -6,11 +6,15 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 from agents.common import keys
 from agents.early_failover import gate, votes
 from agents.site_guard import protocol
 from tests.defects.inputs import INPUTS, OF_SITE_GUARD
 from tests.support.clusters import ROOT
+
+pytestmark = pytest.mark.slow
 
 SOURCES = [*(ROOT / "agents/early_failover").glob("*.py"), ROOT / "agents/common/keys.py"]
 

@@ -4,6 +4,8 @@ import pytest
 
 from tests.agents.failover_model import Hazard, Model, Rule, explore
 
+pytestmark = pytest.mark.slow
+
 # Replicas, and how many of them confirm a commit.
 TWO_MEMBERS, THREE_MEMBERS, FIVE_MEMBERS = (1, 1), (2, 1), (4, 2)
 NO_GATE = frozenset[Rule]()

@@ -24,6 +24,8 @@ from tests.support import harness
 from tests.support.clusters import FIVE_HOSTS, SECRETS, STAGES
 from tests.support.scripts import EVERYTHING_SHOWN, FAKE, Run, pyinfra, refused
 
+pytestmark = pytest.mark.slow
+
 ROTATE = "day2/rotate_certificates.py"
 
 

@@ -26,6 +26,8 @@ from tests.support.scripts import (
     values_in,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def deploy(*arguments: str, secrets: Path, situation: str = "") -> Run:
     """Run deploy.py on the fake hosts."""

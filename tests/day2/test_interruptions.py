@@ -11,6 +11,8 @@ import pytest
 
 from tests.support.matrix import USES, Condition, run_cell
 
+pytestmark = pytest.mark.slow
+
 TASKS = (
     "restore", "clone", "upgrade", "upgrade --major", "upgrade --keep", "upgrade --undo", "remove",
     "destroy", "adopt", "adopt --undo",

@@ -15,6 +15,8 @@ from pgha.tasks import NONE, TASKS, WAY_BACK, State
 from tests.support.clusters import BUCKET
 from tests.support.matrix import CONDITIONS, OWN_REFUSALS, USES, run_cell
 
+pytestmark = pytest.mark.slow
+
 CELLS = [(task, condition) for task in TASKS for condition in CONDITIONS]
 if os.environ.get("PGHA_MATRIX") != "whole":
     CELLS = [*zip(TASKS, cycle(CONDITIONS))]

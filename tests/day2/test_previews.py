@@ -11,6 +11,8 @@ from tests.support import command_line
 from tests.support.clusters import FIVE_HOSTS
 from tests.support.scripts import ENVIRONMENT, Run, data
 
+pytestmark = pytest.mark.slow
+
 Layout = dict[str, list[str]]
 NODE, PROXY, REPOSITORY = ["etcd", "postgres"], ["haproxy"], ["pgbackrest"]
 ONE = {"node1": NODE + PROXY + REPOSITORY}

@@ -13,6 +13,8 @@ from tests.support.clusters import ROOT
 from tests.support.matrix import UPGRADED
 from tests.support.scripts import Run, data, refused, simulate
 
+pytestmark = pytest.mark.slow
+
 Script = Callable[..., Run]
 MEMBERS, ALL = "node1 node2 node3", "haproxy node1 node2 node3 pgbackrest"
 SWITCHOVER = (

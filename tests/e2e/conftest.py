@@ -17,7 +17,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_report_header() -> str:
-    return f"PGHA_SAMPLE={sampling.SEED} selects the same cases again"
+    return f"--sample={sampling.SEED} selects the same cases again"
 
 
 @pytest.hookimpl(wrapper=True)
@@ -40,7 +40,7 @@ def state() -> states.State:
 
 @pytest.fixture(scope="module")
 def deployed(state: states.State) -> None:
-    """A cluster for this module alone. PGHA_SCALE adds pgbench tables of that scale."""
+    """A cluster for this module alone. --scale adds pgbench tables of that scale."""
     states.enter(state)
     if scale := os.environ.get("PGHA_SCALE"):
         load = f"{bed.platform().postgresql_bin}/pgbench -q -i -s {scale} postgres"

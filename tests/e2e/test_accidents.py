@@ -14,7 +14,7 @@ from tests.e2e.support.restores import WORK, fail_over
 from tests.e2e.support.upgrading import pgha
 from tests.support.accidents import FIRST, SECOND, SETUP, plant
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 
 
 def sql(script: str) -> str:

@@ -27,7 +27,7 @@ from tests.e2e.support.folder import Folder
 from tests.e2e.support.moving import APT, kill_after, pgha, writing
 from tests.e2e.support.sampling import sample
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.adopt, pytest.mark.long]
 
 LOCALE = f"{APT} locales >/dev/null && localedef -i en_US -f UTF-8 en_US.UTF-8"
 STANDALONE = f"""

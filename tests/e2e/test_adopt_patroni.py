@@ -27,7 +27,7 @@ from tests.e2e.support.documentation import printed
 from tests.e2e.support.moving import APT, kill_after, pgha, writing
 from tests.e2e.support.sampling import sample
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.adopt, pytest.mark.long]
 
 UNDO_PHASES = ("stop the replicas", "stop the primary", "put the files back", "start the primary")
 OLD_HAPROXY = f"""

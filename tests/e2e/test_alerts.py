@@ -21,7 +21,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.prometheus import HOST, query, sensitive_rules, wait_for
 from tests.e2e.support.settings import PATRONICTL
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
+pytestmark = [pytest.mark.alerts, pytest.mark.long, pytest.mark.usefixtures("cluster")]
 PGBACKREST = "cd / && runuser -u postgres -- pgbackrest --stanza=pgha"
 BACKGROUND = "systemd-run --quiet --collect --unit"  # followed by the unit's name and its command
 WAL_300_MIB = (

@@ -19,7 +19,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import broken, described, kinds
 from tests.e2e.support.prometheus import firing, query, sensitive_rules, wait_for
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
+pytestmark = [pytest.mark.alerts, pytest.mark.long, pytest.mark.usefixtures("cluster")]
 Start = Callable[..., psycopg.Connection[Any]]
 
 # By check and a part of its evidence, what causes it.

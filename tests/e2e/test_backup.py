@@ -6,7 +6,7 @@ from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import PGBACKREST, archive_wal, info, switch_wal, wait_until_archived
 
-pytestmark = pytest.mark.el
+pytestmark = [pytest.mark.backup, pytest.mark.el]
 
 
 def test_the_first_deploy_takes_a_full_backup(cluster: None) -> None:

@@ -8,6 +8,8 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import PGBACKREST, archive_wal, info
 from tests.testbed.hosts import known_hosts
 
+pytestmark = pytest.mark.backup
+
 TRUST = "/var/lib/postgresql/.ssh"
 # Harmless if one were accepted by mistake. The last two look like pgBackRest's own commands.
 FORBIDDEN = (

@@ -17,7 +17,7 @@ from tests.e2e.support.backups import (
 from tests.e2e.support.checks import verify
 from tests.e2e.support.restores import writing
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 FULL, DIFF = "pgbackrest-backup@full.service", "pgbackrest-backup@diff.service"
 OUTAGE_SECONDS = 135.0  # longer than each timeout in pgBackRest's configuration
 REPOSITORY = "/data/pgbackrest"

@@ -10,7 +10,7 @@ from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import PGBACKREST, archive_wal, has_segments, info, switch_wal
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 TLS = ("--data", "pgbackrest_transport=tls")
 NODE1 = bed.HOSTS["node1"].address
 

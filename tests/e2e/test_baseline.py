@@ -1,6 +1,6 @@
 """pgha's services cost no outage that Patroni alone would not have: `make test-baseline`.
 
-PGHA_SEED repeats a run, and PGHA_ROUND="17 42" only these of its rounds. PGHA_ROUNDS is their
+--seed repeats a run, and --round="17 42" only these of its rounds. --rounds is their
 number, and PGHA_RELEASE tests an earlier commit. .testbed/baseline keeps what the clients have
 observed and what the hosts have logged in each round that fails.
 """

@@ -23,7 +23,7 @@ from tests.e2e.support.sampling import sample
 from tests.testbed import control
 from tests.testbed.hosts import SUBNETS, Host, hosts, secrets_file, virtual_ip
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 
 # One database host is enough: test_restore.py covers the replicas.
 CLONE, NODES = "pgha-copy", 1

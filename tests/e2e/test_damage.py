@@ -11,7 +11,7 @@ from tests.e2e.support.checks import described, kinds
 from tests.e2e.support.prometheus import wait_for
 from tests.e2e.support.settings import PATRONICTL
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
+pytestmark = [pytest.mark.alerts, pytest.mark.long, pytest.mark.usefixtures("cluster")]
 VERIFY = "systemctl restart --wait pgha-verify-pages"
 WRITE = "dd of={path} bs=1 count=16 conv=notrunc status=none"
 # By table. A base backup alone finds only the first.

@@ -1,6 +1,6 @@
 """Replicas replace a lost primary before its lock expires, and nothing else makes them try.
 
-PGHA_MINUTES repeats the disturbances for this long.
+--minutes repeats the disturbances for this long.
 """
 
 import os

@@ -2,11 +2,11 @@
 
 `make test-long` injects a few of them, `make test-faults` every fault twice.
 
-PGHA_SEED repeats a run with the same faults in the same order. PGHA_FAULTS=every injects every
-fault twice, or PGHA_ROUNDS times; PGHA_ONLY="fault fault" only these. If an invariant is violated,
-.testbed/faults keeps the clients' observations and the logs of all hosts. If PGHA_RECORDS names a
+--seed repeats a run with the same faults in the same order. --faults=every injects every
+fault twice, or --rounds times; --only="fault fault" only these. If an invariant is violated,
+.testbed/faults keeps the clients' observations and the logs of all hosts. If --records names a
 file, the result of each fault is added to it in the format of tests/bench/results/failover.jsonl.
-PGHA_PART=1/3 takes the first third of all faults. PGHA_PATRONI names a version of Patroni on PyPI.
+--part=1/3 takes the first third of all faults. --patroni names a version of Patroni on PyPI.
 """
 
 import json
@@ -93,7 +93,7 @@ def trials(
 ) -> list[Trial]:
     """The results of all faults, injected one after the other."""
     trials, random = [], Random(SEED)
-    log(f"repeat this run with PGHA_SEED={SEED}")
+    log(f"repeat this run with --seed={SEED}")
     for number, fault in enumerate(selected_faults(), 1):
         folder = RESULTS / f"{number:02}-{fault.name}"
         trial = control.run_trial(bed.NAME, fault, random, control.load_plan(bed.NAME), folder)
@@ -118,7 +118,7 @@ def test_invariant_holds_for_every_fault(trials: list[Trial], invariant: str) ->
         for number, trial in enumerate(trials, 1)
         if trial.violations[invariant]
     }
-    assert not violations, f"PGHA_SEED={SEED}, see {RESULTS}"
+    assert not violations, f"--seed={SEED}, see {RESULTS}"
 
 
 def test_why_names_the_cause_of_nine_in_ten_and_never_a_wrong_one(

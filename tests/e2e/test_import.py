@@ -1,6 +1,6 @@
 """`pgha import` moves a database that is in use, from a server whose user is no superuser.
 
-The tests follow one import, in their order. PGHA_MEGABYTES is the size of the source.
+The tests follow one import, in their order. --megabytes is the size of the source.
 """
 
 import ast
@@ -22,7 +22,7 @@ from tests.e2e.support.moving import APT, Client, kill_after, pgha, writing
 from tests.e2e.support.settings import parameters
 from tests.testbed.hosts import secrets_file, subnet
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("source", "cluster")]
+pytestmark = [pytest.mark.importing, pytest.mark.long, pytest.mark.usefixtures("source", "cluster")]
 
 MEGABYTES = os.environ.get("PGHA_MEGABYTES", "50")
 PASSWORD, SHOP_PASSWORD = "Source-Secret 'a\\b' @/:$x ü", "Known-to-the-shop-1"

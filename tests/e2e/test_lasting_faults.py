@@ -12,7 +12,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.prometheus import firing, wait_for
 from tests.e2e.support.sampling import one_of
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
+pytestmark = [pytest.mark.alerts, pytest.mark.long, pytest.mark.usefixtures("cluster")]
 
 
 @pytest.fixture(scope="module")

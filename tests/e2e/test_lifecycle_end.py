@@ -23,7 +23,7 @@ from tests.e2e.support.lifecycle import (
 )
 from tests.e2e.support.sampling import sample
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.lifecycle, pytest.mark.long]
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,6 @@
 """A subscriber of logical replication has exactly the rows of the primary, whatever happens to it.
 
-PGHA_CHANGES is how often the primary changes: every second time by a switchover, otherwise because
+--changes is how often the primary changes: every second time by a switchover, otherwise because
 its host is lost.
 """
 

@@ -10,7 +10,7 @@ from tests.e2e.support.backups import archive_wal, info, switch_wal
 from tests.e2e.support.checks import verify
 from tests.e2e.support.restores import CONFIRM, OLD, replace_hosts, rows, writing
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 SYSTEM = (
     "cd / && runuser -u postgres -- psql -XAtqc 'SELECT system_identifier FROM pg_control_system()'"
 )

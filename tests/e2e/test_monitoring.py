@@ -21,7 +21,7 @@ from tests.e2e.support.prometheus import HOST, PROMETHEUS, query
 from tests.support.clusters import cluster_with
 from tests.testbed.hosts import gateway
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.alerts, pytest.mark.long]
 
 # Four exporters of hosts and services on each database host, and three on each HAProxy host.
 TARGETS = 4 * len(bed.NODES) + 3 * 2 + 1

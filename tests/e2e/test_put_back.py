@@ -12,7 +12,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.databases import page
 from tests.e2e.support.upgrading import pgha
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 SHOP = (Path(__file__).parent / "shop.sql").read_text()
 
 

@@ -1,6 +1,6 @@
 """Random combinations of faults and actions under load break no invariant: `make test-random`.
 
-PGHA_SEED repeats a run, and PGHA_ROUND="17 42" only these of its rounds. PGHA_ROUNDS is their
+--seed repeats a run, and --round="17 42" only these of its rounds. --rounds is their
 number, and PGHA_RELEASE tests an earlier commit. .testbed/random keeps what the clients have
 observed and what the hosts have logged in each round that fails.
 """

@@ -16,7 +16,7 @@ from tests.e2e.support.restores import CONFIRM, OLD, rows, target_between_writes
 from tests.e2e.support.sampling import one_of
 from tests.testbed.hosts import secrets_file
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 
 SECOND, SFTP = "/data/second", "/home/keeper/pgha"
 USER, SECRET, CA = "keeper", "a-secret-of-the-bucket", "/etc/pgha/object-store.crt"

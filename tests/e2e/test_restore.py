@@ -24,6 +24,8 @@ from tests.e2e.support.restores import (
 )
 from tests.e2e.support.sampling import sample
 
+pytestmark = pytest.mark.backup
+
 EXCHANGE = "Move the old data aside and start the restored database"
 # The operations in which a restore is killed.
 KILLED_AT = (

@@ -8,7 +8,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.restores import OLD, TARGET_QUERIES, restore
 from tests.e2e.support.subscriber import PSQL, on_subscriber
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 
 PUBLISHER = bed.HOSTS["pgbackrest"].address
 START = """

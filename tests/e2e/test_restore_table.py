@@ -8,7 +8,7 @@ import pytest
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.restores import WORK, fail_over, target_between_writes, writing
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.backup, pytest.mark.long]
 SCRIPT = ("day2/restore_table.py", "-y")
 DUMPS = f"{WORK}/dumps"
 HISTORY = """

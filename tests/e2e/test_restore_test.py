@@ -13,6 +13,8 @@ from tests.e2e.support.backups import archive_wal, info
 from tests.e2e.support.checks import broken, verify
 from tests.e2e.support.restores import REPOSITORY, WORK
 
+pytestmark = pytest.mark.backup
+
 UNIT = "pgha-check@restore-test.service"
 METRICS = "/var/lib/pgha/metrics/pgha_check_restore-test.prom"
 # Too large for a bundle of pgBackRest, and hard to compress.

@@ -21,7 +21,7 @@ def folder():
     HOME.mkdir(exist_ok=True)
     with pytest.MonkeyPatch.context() as patch:
         folder = Folder(adopting.make_home(HOME, patch) / "shop")
-        if not folder.inventory.exists():  # it does with PGHA_KEEP=1
+        if not folder.inventory.exists():  # it does with --keep
             describe_server(folder)
         yield folder
 

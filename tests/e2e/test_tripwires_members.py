@@ -19,7 +19,7 @@ LYON = Site(FOLDER / "lyon", ["node3"], "haproxy2")  # after node3 has left the 
 @pytest.fixture(scope="module", autouse=True)
 def filled():
     states.enter_installed()
-    if PARIS.inventory.exists():  # with PGHA_KEEP=1
+    if PARIS.inventory.exists():  # with --keep
         return
     PARIS.write()
     PARIS.describe(PARIS.nodes, haproxy="haproxy", pgbackrest="pgbackrest")

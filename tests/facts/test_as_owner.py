@@ -14,6 +14,8 @@ from facts.as_owner import AS_OWNER
 from tests.support import harness
 from tests.support.cases import CASES, operation_of, read_case
 
+pytestmark = pytest.mark.slow
+
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
 USER = "nobody"
 # What service users own with the default settings, on Debian and on Enterprise Linux.

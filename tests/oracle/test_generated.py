@@ -1,6 +1,6 @@
 """Generated accidents are found, and their undo is exact or names what it has left.
 
-PGHA_SEED and PGHA_CASES choose other or more cases.
+--seed and --cases choose other or more cases.
 """
 
 import json
@@ -16,7 +16,7 @@ from tests.oracle import cases
 from tests.oracle.cases import PARENTS
 from tests.support.local_postgres import needs_postgres
 
-pytestmark = needs_postgres
+pytestmark = [pytest.mark.slow, needs_postgres]
 SEED, CASES = int(os.environ.get("PGHA_SEED") or 1), int(os.environ.get("PGHA_CASES") or 60)
 BATCH = 20  # cases that share their copies
 TRY = (

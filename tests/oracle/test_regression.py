@@ -1,6 +1,6 @@
 """Each table of PostgreSQL's regression database returns exactly, or the result says why not.
 
-PGHA_TABLES is a regular expression for their names. `make test-oracle` takes all.
+--tables is a regular expression for their names. `make test-oracle` takes all.
 """
 
 import os
@@ -18,7 +18,10 @@ from tests.oracle import regression
 from tests.support.local_postgres import needs_postgres
 
 PATTERN = os.environ.get("PGHA_TABLES", "")
-pytestmark = [needs_postgres, pytest.mark.skipif(not PATTERN, reason="PGHA_TABLES is not set")]
+pytestmark = [
+    needs_postgres,
+    pytest.mark.skipif(not PATTERN, reason="only make test-oracle runs this, with --tables"),
+]
 TABLES = f"""SET search_path = ''; SELECT oid::regclass FROM pg_class c
 WHERE relkind IN ('r', 'p') AND oid > 16383 AND relname ~ {literal(PATTERN)} AND {{}} ORDER BY 1"""
 HAS_KEY = "EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)"

@@ -5,7 +5,7 @@ import pytest
 from pgha.errors import ClusterError
 from tests.support.local_postgres import needs_postgres
 
-pytestmark = needs_postgres
+pytestmark = [pytest.mark.slow, needs_postgres]
 
 
 def test_one_refused_row_does_not_cost_a_subtransaction_for_each_other_row(scene):

@@ -11,6 +11,8 @@ import pytest
 from tests.support.clusters import DEFAULTS, ROOT
 from tests.support.scripts import pyinfra
 
+pytestmark = pytest.mark.slow
+
 NAME = "test-of-a-cluster-folder"
 SHOW = """
 import json

@@ -1,6 +1,6 @@
 """The PostgreSQL of this machine, for tests that need a real server but no hosts.
 
-PGHA_POSTGRES_BIN names the programs of another version.
+--postgres-bin names the programs of another version.
 """
 
 import os

@@ -7,6 +7,8 @@ from pgha.procedures.adopt import SCRIPT
 from tests.support.rendered import text_of
 from tests.support.stubs import Host
 
+pytestmark = pytest.mark.slow
+
 ADOPTION = ("begin", "set-aside", "take-over", "replicated", "done")
 UNDO = ("undo", "stop", "restore", "start", "clean")
 BIN, OLD_UNIT = "/usr/lib/postgresql/18/bin", "postgresql@18-main"

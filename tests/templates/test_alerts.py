@@ -16,6 +16,8 @@ from pgha.safety import PatroniMember
 from tests.support.alerts import ALERTS, PROMTOOL, RULES, run
 from tests.support.clusters import cluster_with
 
+pytestmark = pytest.mark.slow
+
 DISK = 'host="node1", fstype="ext4", mountpoint="/data"'
 
 # By alert: series that reach their limit after ten days, with the first value and the last one.

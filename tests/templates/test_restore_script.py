@@ -20,7 +20,7 @@ from pgha.sql import name_of
 from tests.support import tripwires
 from tests.support.local_postgres import BINARIES, needs_postgres
 
-pytestmark = needs_postgres
+pytestmark = [pytest.mark.slow, needs_postgres]
 LATEST = Target("latest")
 PGBACKREST = """#!/bin/sh
 for word; do case $word in

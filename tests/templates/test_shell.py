@@ -12,6 +12,8 @@ from tests.support.cases import CASES, operation_of, read_case
 from tests.support.clusters import ROOT
 from tests.support.rendered import texts
 
+pytestmark = pytest.mark.slow
+
 # By path; the same script with another transport or platform counts as another one.
 SCRIPTS = {text: path for _, path, text in texts() if text.startswith("#!")}
 

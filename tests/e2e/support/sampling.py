@@ -1,6 +1,6 @@
 """Of many similar and slow cases, such as the steps at which a command is killed, run a third.
 
-The seed is the counter of tests/suites.toml, so each turn of CI tries other cases. PGHA_SAMPLE
+The seed is the counter of tests/suites.toml, so each turn of CI tries other cases. --sample
 names another seed, or is "all". tests/day2/test_interruptions.py has more on the fake hosts.
 """
 
@@ -12,7 +12,7 @@ from random import Random
 from tests import shards
 
 SEED = os.environ.get("PGHA_SAMPLE") or str(shards.read().counter)
-# A module that is too long for a shard runs in parts. PGHA_PART=1/3 selects the first of three.
+# A module that is too long for a shard runs in parts. --part=1/3 selects the first of three.
 PART, PARTS = map(int, os.environ.get("PGHA_PART", "1/1").split("/"))
 
 

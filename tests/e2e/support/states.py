@@ -1,7 +1,7 @@
 """The states of the testbed that modules start from.
 
 A state is built once for each version of the product, and kept as a snapshot. So a module depends
-on no other one, and cleans up nothing. With PGHA_KEEP=1, it continues on the containers that run.
+on no other one, and cleans up nothing. With --keep, it continues on the containers that run.
 """
 
 import hashlib

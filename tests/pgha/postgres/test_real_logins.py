@@ -1,7 +1,7 @@
 """Logins to a real PostgreSQL succeed exactly if the manual says so.
 
 The networks 10.x become 127.x, and a relay connects from the address of each client.
-PGHA_ROUNDS is the number of generated lists of rules.
+--rounds is the number of generated lists of rules.
 """
 
 import json
@@ -27,7 +27,7 @@ from tests.support import access_model as model
 from tests.support.clusters import CA
 from tests.support.local_postgres import needs_postgres, running_server
 
-pytestmark = needs_postgres
+pytestmark = [pytest.mark.slow, needs_postgres]
 PASSWORDS = {"scram": "in-postgresql", "ldap": "in-the-directory", "cert": ""}
 SALT = "1:c2FsdA=="  # with one iteration, which is faster
 HR_DIRECTLY = [{"database": "app"}, {"database": "hr", "networks": ["10.0.0.0/24"]}]

@@ -15,6 +15,8 @@ from pgha.procedures.migration import log
 from pgha.procedures.migration.report import Report, parse_limit
 from tests.support.local_postgres import needs_postgres, running_server
 
+pytestmark = pytest.mark.slow
+
 TABLES = """CREATE TABLE orders AS SELECT generate_series(1, 50000) AS id, NULL::int AS total;
 CREATE INDEX by_id ON orders (id); CREATE TABLE versions AS SELECT 1 AS id;
 CREATE INDEX tiny ON versions (id)"""
