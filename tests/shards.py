@@ -10,20 +10,24 @@ from typing import NamedTuple
 MINUTES = 25
 # The snapshots that suites share. A shard builds each of them at most once.
 SNAPSHOT_MINUTES = {"deployed": 5, "monitored": 5, "two-sites": 10}
-MONITORED = frozenset(
-    module.stem.removeprefix("test_")
-    for module in Path(__file__).parent.glob("e2e/test_*.py")
-    if "states.MONITORED" in module.read_text()
-)
+
+
+class Row(NamedTuple):
+    """A suite, as the top of suites.toml describes it."""
+
+    minutes: int
+    module: str = ""
+    options: str = ""
+    snapshots: Sequence[str] = ("deployed",)
 
 
 class Table(NamedTuple):
     """The contents of suites.toml."""
 
     counter: int
-    rotation: Mapping[str, int]
+    rotation: Mapping[str, Row]
     waiting: Mapping[str, str]
-    others: Mapping[str, int]
+    others: Mapping[str, Row]
 
     @property
     def shards(self) -> dict[str, list[str]]:
@@ -34,32 +38,33 @@ class Table(NamedTuple):
     @property
     def next_shard(self) -> list[str]:
         """Return the suites that CI runs now."""
-        packed = pack({n: minutes for n, minutes in self.rotation.items() if n not in self.waiting})
+        ready = {name: row for name, row in self.rotation.items() if name not in self.waiting}
+        packed = pack(ready)
         return packed[self.counter % len(packed)]
 
 
 def read() -> Table:
-    return Table(**tomllib.loads(Path(__file__).with_name("suites.toml").read_text()))
+    table = tomllib.loads(Path(__file__).with_name("suites.toml").read_text())
+    for section in ("rotation", "others"):
+        table[section] = {
+            name: Row(row) if isinstance(row, int) else Row(**row)
+            for name, row in table[section].items()
+        }
+    return Table(**table)
 
 
-def snapshots(suite: str) -> set[str]:
-    if suite.startswith("sites/"):
-        return {"two-sites"}
-    return {"deployed", "monitored"} if suite in MONITORED else {"deployed"}
-
-
-def duration(shard: Sequence[str], minutes: Mapping[str, int]) -> int:
+def duration(shard: Sequence[str], rows: Mapping[str, Row]) -> int:
     """Return the minutes of a shard, with those for its snapshots."""
-    built = {snapshot for name in shard for snapshot in snapshots(name)}
-    return sum(SNAPSHOT_MINUTES[each] for each in built) + sum(minutes[name] for name in shard)
+    built = {snapshot for name in shard for snapshot in rows[name].snapshots}
+    return sum(SNAPSHOT_MINUTES[each] for each in built) + sum(rows[name].minutes for name in shard)
 
 
-def pack(minutes: Mapping[str, int]) -> list[list[str]]:
+def pack(rows: Mapping[str, Row]) -> list[list[str]]:
     """Put each suite into the first shard with room. So a suite at the end moves no other one."""
     shards: list[list[str]] = []
-    for name in minutes:
+    for name in rows:
         for shard in shards:
-            if duration([*shard, name], minutes) <= MINUTES:
+            if duration([*shard, name], rows) <= MINUTES:
                 shard.append(name)
                 break
         else:

@@ -16,7 +16,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from tests import shards
@@ -25,17 +25,6 @@ from tests.testbed.hosts import STATE
 ROOT = STATE.parent
 RESULTS = STATE / "suites"
 TESTBED = {"PGHA_TESTBED": os.environ.get("PGHA_TESTBED", "pgha-test")}
-# The rows of test_journey.py.
-JOURNEYS = ("debian13-pg17", "forky-pg19", "el8", "el9", "el10")
-# Each fault once, and the same rounds of the search each time.
-OPTIONS = {
-    "faults": {"PGHA_FAULTS": "every", "PGHA_ROUNDS": "1", "PGHA_SEED": "1"},
-    "enterprise_linux": {"PGHA_BASE": "el9"},
-    "baseline": {"PGHA_SEED": "1"},
-    "random": {"PGHA_ROUNDS": "4", "PGHA_SEED": "1"},
-}
-# These modules are too long for a shard, and read PGHA_PART.
-PARTS = {"faults": 3, "released": 3}
 
 
 @dataclass(frozen=True)
@@ -44,8 +33,7 @@ class Suite:
 
     name: str
     module: Path
-    marker: str = "e2e"
-    environment: Mapping[str, str] = field(default_factory=dict)
+    options: Sequence[str] = ()
 
     @property
     def log(self) -> Path:
@@ -67,26 +55,12 @@ class Result:
 
 
 def suites() -> list[Suite]:
-    folder = ROOT / "tests" / "e2e"
-    modules = sorted(folder.rglob("test_*.py"))
-    names = (str(each.relative_to(folder).with_suffix("")).replace("test_", "") for each in modules)
-    matrix = ROOT / "tests" / "day2" / "test_matrix.py"
-    return [
-        Suite("matrix", matrix, "not e2e", {"PGHA_MATRIX": "whole", "PYTEST_ADDOPTS": "-n auto"}),
-        *(suite for pair in zip(names, modules, strict=True) for suite in _suites_of(*pair)),
-    ]
-
-
-def _suites_of(name: str, module: Path) -> list[Suite]:
-    if name == "journey":
-        return [Suite(base, module, "e2e", {"PGHA_BASE": base}) for base in JOURNEYS]
-    options = OPTIONS.get(name, {})
-    if name not in PARTS:
-        return [Suite(name, module, "e2e", options)]
-    return [
-        Suite(f"{name}-{part}", module, "e2e", {**options, "PGHA_PART": f"{part}/{PARTS[name]}"})
-        for part in range(1, PARTS[name] + 1)
-    ]
+    """Return the suites of suites.toml in the order of their files."""
+    declared, found = shards.read(), []
+    for name, row in {**declared.rotation, **declared.others}.items():
+        module = row.module or Path("e2e", name).with_name(f"test_{Path(name).name}.py")
+        found.append(Suite(name, ROOT / "tests" / module, row.options.split()))
+    return sorted(found, key=lambda suite: (suite.module, suite.name))
 
 
 def choose(names: Sequence[str]) -> list[Suite]:
@@ -117,8 +91,7 @@ def run(suite: Suite) -> Result:
     began, files = time.monotonic(), version(suite)
     with suite.log.open("w") as log:
         status = subprocess.run(
-            [*command, "-m", suite.marker, str(suite.module)], cwd=ROOT,
-            env={**os.environ, **TESTBED, **suite.environment},
+            [*command, *suite.options, str(suite.module)], cwd=ROOT, env=os.environ | TESTBED,
             stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
         ).returncode  # fmt: skip
     last = suite.log.read_text(errors="replace").strip().rpartition("\n")[2]

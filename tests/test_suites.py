@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests import shards, suites
+from tests.shards import Row
 
 MODULE = """from pathlib import Path
 def test_it():
@@ -20,7 +21,7 @@ def test_a_failure_stops_nothing_and_only_it_runs_again(
     def write(name: str, passes: bool) -> suites.Suite:
         module = tmp_path / f"test_{name}.py"
         module.write_text(MODULE.format(name=name, passes=passes))
-        return suites.Suite(name, module, "not e2e")
+        return suites.Suite(name, module)
 
     both = [write("first", False), write("second", True)]
     monkeypatch.setattr(suites, "suites", lambda: both)
@@ -41,13 +42,15 @@ def test_a_suite_that_skips_all_tests_has_not_passed(
     module.write_text("import pytest\ndef test_it():\n    pytest.skip('it needs root')\n")
     monkeypatch.setattr(suites, "RESULTS", tmp_path)
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
-    result = suites.run(suites.Suite("skipped", module, "not e2e"))
+    result = suites.run(suites.Suite("skipped", module))
     assert (result.passed, result.summary) == (False, "1 skipped")
 
 
 def test_every_module_is_a_suite() -> None:
-    modules = [suite.module for suite in suites.suites()]
-    assert [*dict.fromkeys(modules[1:])] == sorted((suites.ROOT / "tests/e2e").rglob("test_*.py"))
+    modules = {suite.module for suite in suites.suites()}
+    assert all(module.exists() for module in modules)
+    missing = {*(suites.ROOT / "tests/e2e").rglob("test_*.py")} - modules
+    assert missing == set(), "declare it in tests/suites.toml"
 
 
 def test_the_parts_have_each_suite_once() -> None:
@@ -59,7 +62,7 @@ def test_the_parts_have_each_suite_once() -> None:
 def test_each_suite_is_in_exactly_one_shard() -> None:
     table = shards.read()
     names = sorted(suite.name for suite in suites.suites())
-    assert sorted([*table.rotation, *table.others]) == names, "declare it in tests/suites.toml"
+    assert sorted([*table.rotation, *table.others]) == names
     assert sorted(s.name for shard in table.shards for s in suites.choose([shard])) == names
 
 
@@ -72,16 +75,18 @@ def test_the_rotation_fits_into_shards() -> None:
 
 
 def test_a_shard_counts_the_snapshot_with_monitoring_once() -> None:
-    minutes = {"access": 12, "alerts": 7, "queries": 8}
-    assert shards.pack(minutes) == [["access"], ["alerts", "queries"]]
+    both = ("deployed", "monitored")
+    rows = {"access": Row(12), "alerts": Row(7, snapshots=both), "queries": Row(8, snapshots=both)}
+    assert shards.pack(rows) == [["access"], ["alerts", "queries"]]
 
 
 def test_two_sites_have_a_snapshot_of_their_own() -> None:
-    minutes = {"sites/a": 7, "access": 5, "sites/b": 8}
-    assert shards.pack(minutes) == [["sites/a", "sites/b"], ["access"]]
+    own = ("two-sites",)
+    rows = {"sites/a": Row(7, snapshots=own), "access": Row(5), "sites/b": Row(8, snapshots=own)}
+    assert shards.pack(rows) == [["sites/a", "sites/b"], ["access"]]
 
 
 def test_the_counter_reaches_each_suite_that_does_not_wait() -> None:
-    minutes = {"a": 15, "b": 15, "c": 5, "d": 20, "e": 1}
-    turns = [shards.Table(n, minutes, {"d": "hangs"}, {"f": 1}).next_shard for n in range(3)]
+    rows = {"a": Row(15), "b": Row(15), "c": Row(5), "d": Row(20), "e": Row(1)}
+    turns = [shards.Table(n, rows, {"d": "hangs"}, {"f": Row(1)}).next_shard for n in range(3)]
     assert turns == [["a", "c"], ["b", "e"], ["a", "c"]]
