@@ -23,6 +23,8 @@ RUN set -eu; \
 
 # Mask consoles, which containers do not have, and file systems that belong to the machine's kernel.
 # Make pam_loginuid optional: it fails if the Docker engine was started from a login session.
+# Enterprise Linux's /etc/shadow has mode 000. On a machine with Ubuntu 24.04, AppArmor keeps
+# unix_chkpwd from reading such a file, so sudo and SSH logins would fail.
 RUN set -eu; \
     rm -f /etc/ssh/ssh_host_* /var/lib/dbus/machine-id; \
     : >/etc/machine-id; \
@@ -32,6 +34,7 @@ RUN set -eu; \
         sys-kernel-tracing.mount; \
     sed -i 's/required\(.*pam_loginuid\)/optional\1/' /etc/pam.d/*; \
     useradd --create-home --shell /bin/bash deploy; \
+    chmod u+r /etc/shadow; \
     echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy; \
     chmod 440 /etc/sudoers.d/deploy
 
