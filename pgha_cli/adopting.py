@@ -11,8 +11,7 @@ import click
 
 from facts import MARKING_SHELL
 from facts.old_host import HostBeforeAdoption
-from operations import sessions
-from operations.util import connection, files
+from operations.util import files, ssh
 from pgha.errors import ClusterError
 from pgha.inventory import examples, is_host_address
 from pgha.procedures.adopt import OldHost, refusals
@@ -74,9 +73,9 @@ def _repository_path(folder: Path, user: str) -> str:
 def _read(address: str, user: str) -> OldHost:
     fact = HostBeforeAdoption()
     command = f"sudo -n {MARKING_SHELL} -c {shlex.quote(str(fact.command(REPOSITORY)))}"
-    check = connection.ssh_default("-l", user, address)
+    check = ssh.default_checking("-l", user, address)
     done = subprocess.run(
-        ["ssh", "-T", "-o", f"ConnectTimeout={sessions.CONNECT_SECONDS}",
+        ["ssh", "-T", "-o", f"ConnectTimeout={ssh.CONNECT_SECONDS}",
          "-o", f"StrictHostKeyChecking={check}", "-l", user, address, command],
         stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
     )  # fmt: skip

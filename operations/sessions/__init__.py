@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
+from tempfile import TemporaryFile
 from typing import Any, NoReturn, TypeAlias
 
 import click
@@ -18,7 +19,7 @@ from pyinfra.context import ctx_config, ctx_host, ctx_inventory, ctx_state
 
 from operations import preflight, run
 from operations.preflight import hosts
-from operations.util import connection
+from operations.util import connection, ssh
 from operations.util.patches import ASKPASS
 from operations.util.screen import Screen
 from pgha.cluster import Cluster, Node
@@ -28,8 +29,7 @@ from pgha.safety import leader
 from pgha.tasks import ANY
 from pgha.tls import PATRONI_CURL
 
-CONNECT_SECONDS = 5
-NEEDS_PASSWORD, NO_LOGIN = 77, 255  # exit statuses
+NEEDS_PASSWORD = 77  # an exit status
 # On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
 CLEAN = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE PGCONNECT_TIMEOUT=30"
 
@@ -93,26 +93,46 @@ def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> s
 
     + test: can contain {address}
     """
+    reasons = dict[str, str]()
+    processes = list[Process]()
 
-    def start_on(host: Host) -> Process:
+    def attempt(host: Host) -> tuple[str, int]:
         script = test.format(address=host.address)
         script += f" || exit 1; sudo -n true || exit {NEEDS_PASSWORD}"
-        words, null = _ssh(host.name, shlex.join(["sh", "-c", script])), subprocess.DEVNULL
-        return subprocess.Popen(words, stdin=null, stdout=null, stderr=null)
+        status, reasons[host.name] = _try(host.name, script, processes)
+        if reasons[host.name] == ssh.TOO_MANY_KEYS:
+            # paramiko tries the keys in another order. After its login, ssh offers only that key.
+            inventory.get_host(host.name).connect(show_errors=False)
+            status, reasons[host.name] = _try(host.name, script, processes)
+        return host.name, status
 
-    tries = {host.name: start_on(host) for host in candidates}
-    waits = {gevent.spawn(process.wait): name for name, process in tries.items()}
-    for done in gevent.iwait([*waits]):
-        if done.value in (0, NEEDS_PASSWORD):
-            if done.value:
-                _without_sudo.add(waits[done])
-            for process in tries.values():
+    for host in candidates:
+        _ssh(host.name, "true")  # asks for a passphrase, or refuses the host, before any login
+    attempts = [gevent.spawn(attempt, host) for host in candidates]
+    for done in gevent.iwait(attempts):
+        name, status = done.get()
+        if status in (0, NEEDS_PASSWORD):
+            if status == NEEDS_PASSWORD:
+                _without_sudo.add(name)
+            gevent.killall(attempts)
+            for process in processes:
                 process.kill()
-            return waits[done]
-    down = [name for name, process in tries.items() if process.returncode == NO_LOGIN]
-    problems = [problem] if len(down) < len(tries) else []
-    problems += [f"could not log in to {name}" for name in down]
+            return str(name)
+    down = [host.name for host in candidates if reasons[host.name]]
+    problems = [problem] if len(down) < len(candidates) else []
+    problems += [f"could not log in to {name}: {reasons[name]}" for name in down]
     raise ClusterError("; ".join(problems), "Look at `pgha check`, and try ssh to the host.")
+
+
+def _try(name: str, script: str, started: list[Process]) -> tuple[int, str]:
+    """Run a script on a host. Return its status, and ssh's reason if the login has failed."""
+    words, null = _ssh(name, shlex.join(["sh", "-c", script])), subprocess.DEVNULL
+    with TemporaryFile() as stderr:  # a pipe would stay open in the master of a shared connection
+        started.append(process := subprocess.Popen(words, stdin=null, stdout=null, stderr=stderr))
+        if (status := process.wait()) != ssh.NO_LOGIN:
+            return status, ""
+        stderr.seek(0)
+        return status, ssh.reason(stderr.read()) or "no answer"
 
 
 def find_member(cluster: Cluster, is_replica: bool = False) -> str:
@@ -175,18 +195,4 @@ def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
         return ["sh", "-c", command]
     if kind != "SSHConnector":
         raise ClusterError(f"{name} is not reached over SSH", "Log in to it yourself.")
-    data = host.data
-    known_hosts, check = data.get("ssh_known_hosts_file"), connection.host_key_checking(host)
-    options = {
-        "-l": data.get("ssh_user"),
-        "-p": data.get("ssh_port"),
-        "-i": data.get("ssh_key"),
-        "-F": data.get("ssh_config_file"),
-        "-o": known_hosts and f"UserKnownHostsFile={known_hosts}",
-    }
-    given = [word for key, value in options.items() if value for word in (key, str(value))]
-    return [
-        "ssh", "-t" if has_terminal else "-T", "-q", "-o", f"ConnectTimeout={CONNECT_SECONDS}",
-        "-o", "ServerAliveInterval=15", "-o", f"StrictHostKeyChecking={check}",
-        *given, str(data.get("ssh_hostname") or name), command,
-    ]  # fmt: skip
+    return ssh.command(host, command, has_terminal)

@@ -5,12 +5,9 @@ Firewalls and NAT forget idle connections, and a command on such a connection ne
 
 import os
 import re
-import shutil
 import socket
-import subprocess
 from collections.abc import Callable
 from contextlib import suppress
-from functools import cache
 from getpass import getpass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -20,7 +17,7 @@ from pyinfra import host, state
 from pyinfra.api import Host
 
 import facts
-from operations.util import patches, screen
+from operations.util import patches, screen, ssh
 from operations.util.run_state import per_run
 from pgha import tasks
 from pgha.errors import ClusterError
@@ -51,30 +48,12 @@ def configure(config: Any) -> None:
     patches.remember_argument_types()
     patches.remember_connectors()
     patches.skip_source_of_callers()
-    patches.choose_host_key_checking(host_key_checking)
+    patches.choose_login(ssh.paramiko_arguments)
+    patches.correct_ssh_configuration(ssh.correct_configuration)
     known_hosts = Path.home() / ".ssh" / "known_hosts"
     if not known_hosts.exists():  # pyinfra cannot connect without it
         known_hosts.parent.mkdir(mode=0o700, exist_ok=True)
         known_hosts.touch(mode=0o600)
-
-
-def host_key_checking(other: Host) -> str:
-    """Return StrictHostKeyChecking for a host: that of the inventory, or `ssh_default`."""
-    data, options = other.data, {"-l": "ssh_user", "-p": "ssh_port", "-F": "ssh_config_file"}
-    given = (
-        w for key, name in options.items() if data.get(name) for w in (key, str(data.get(name)))
-    )
-    address = str(data.get("ssh_hostname") or other.name)
-    return str(data.get("ssh_strict_host_key_checking") or ssh_default(*given, address))
-
-
-@cache
-def ssh_default(*arguments: str) -> str:
-    """Return "yes" if the configuration of ssh demands known host keys, otherwise "accept-new"."""
-    if not shutil.which("ssh"):
-        return "accept-new"
-    done = subprocess.run(["ssh", "-G", *arguments], stdin=subprocess.DEVNULL, capture_output=True)
-    return "yes" if b"\nstricthostkeychecking true\n" in done.stdout else "accept-new"
 
 
 def give_up(other: Host, reason: str) -> None:

@@ -15,6 +15,7 @@ from pyinfra.api import Host, StringCommand
 from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors.ssh import SSHConnector
+from pyinfra.connectors.sshuserclient.config import SSHConfig
 from pyinfra.connectors.util import make_unix_command
 from pyinfra.context import ctx_inventory, ctx_state
 
@@ -62,14 +63,27 @@ def report_closed_connections() -> None:
         setattr(SSHConnector, name, reporting()(getattr(SSHConnector, name)))
 
 
-def choose_host_key_checking(choose: Callable[[Host], str]) -> None:
-    """pyinfra's default, accept-new, would override StrictHostKeyChecking in ~/.ssh/config."""
+def choose_login(arguments_for: Callable[[Host], dict[str, Any]]) -> None:
+    """Add arguments for paramiko, such as the StrictHostKeyChecking that ssh would use."""
     make = SSHConnector.make_paramiko_kwargs
 
     def make_kwargs(self: SSHConnector) -> dict[str, Any]:
-        return make(self) | {"_pyinfra_ssh_strict_host_key_checking": choose(self.host)}
+        own = arguments_for(self.host)
+        return make(self) | own
 
     SSHConnector.make_paramiko_kwargs = make_kwargs  # type: ignore[method-assign]
+
+
+def correct_ssh_configuration(correct: Callable[[str, dict[str, Any]], None]) -> None:
+    """Let a function change what pyinfra has read from ssh's configuration for a name."""
+    read = SSHConfig.lookup
+
+    def lookup(self: SSHConfig, name: str) -> dict[str, Any]:
+        values: dict[str, Any] = read(self, name)
+        correct(name, values)
+        return values
+
+    SSHConfig.lookup = lookup
 
 
 def remember_argument_types() -> None:

@@ -8,7 +8,7 @@ from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.context import ctx_inventory
 
 from operations import sessions
-from operations.util import connection, patches
+from operations.util import patches, ssh
 
 pytestmark = pytest.mark.skipif(not shutil.which("ssh"), reason="there is no ssh")
 STRICT = "StrictHostKeyChecking yes"
@@ -35,7 +35,7 @@ def test_the_configuration_of_ssh_can_demand_known_keys(
     hosts = Inventory(([("db1", data)], {}))
     State(hosts, Config())
     monkeypatch.setattr(SSHConnector, "make_paramiko_kwargs", SSHConnector.make_paramiko_kwargs)
-    patches.choose_host_key_checking(connection.host_key_checking)
+    patches.choose_login(ssh.paramiko_arguments)
     connector = hosts.get_host("db1").connector
     assert isinstance(connector, SSHConnector)
     arguments = connector.make_paramiko_kwargs()

@@ -25,8 +25,8 @@ def test_the_first_host_that_passes_is_taken_while_another_one_hangs(monkeypatch
 
 
 def test_without_such_a_host_the_error_names_those_that_are_down(monkeypatch) -> None:
-    answer(monkeypatch, node1="exit 255", node2="exit 1", node3="exit 1")
-    with pytest.raises(ClusterError, match="there is no primary; could not log in to node1\n"):
+    answer(monkeypatch, node1="echo ssh: no route >&2; exit 255", node2="exit 1", node3="exit 1")
+    with pytest.raises(ClusterError, match="primary; could not log in to node1: ssh: no route\n"):
         sessions.find(MEMBERS, problem="there is no primary")
 
 
