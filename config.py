@@ -15,6 +15,7 @@ connection.configure(config)
 if context := click.get_current_context(silent=True):
     run.start(context.params)
     patches.after_inventory(patches.remember_group_data)
+    patches.after_inventory(run.keep_text)
     if screen := context.obj:  # of the command `pgha`
         patches.after_inventory(lambda: state.add_callback_handler(screen))
     if run.task().name == "remove":

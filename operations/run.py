@@ -27,6 +27,7 @@ from pgha.hosts import GROUPS, Host
 from pgha.inventory import user_files
 from pgha.inventory.names import check_data_names
 from pgha.inventory.validation import read_options
+from pgha.settings import TEXT_NAMES
 from pgha.settings.options import Options
 from pgha.tasks import ANY, TASKS, Task, command, of_script
 
@@ -82,6 +83,18 @@ def start(options: dict[str, Any]) -> None:
 
 def _data() -> dict[str, str]:
     return dict(item.partition("=")[::2] for item in command_line.get("data", ()))
+
+
+def keep_text() -> None:
+    """Undo pyinfra's guess of a type for text in `--data`: it reads 2024_01 as the number 202401.
+
+    A setting keeps what only JSON can say: null, and text in quotes.
+    """
+    values = inventory.get_override_data()
+    for name, text in _data().items():
+        is_json = name not in Options.model_fields and isinstance(values[name], str | None)
+        if name in TEXT_NAMES and not is_json:
+            values[name] = text
 
 
 def is_given(name: str, value: str) -> bool:

@@ -4,7 +4,7 @@ from dataclasses import dataclass, fields
 
 from pgha.settings import backups, components
 from pgha.settings.options import Options
-from pgha.settings.types import Component
+from pgha.settings.types import Component, is_text
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,3 +35,10 @@ HOST_NAMES = frozenset({"address", "zone", "replica_for", "replica_delay"})
 OTHER_NAMES = HOST_NAMES | {"secrets_file", "secrets_command", "secrets_store_command"}
 KNOWN_NAMES = OTHER_NAMES | Options.model_fields.keys()
 KNOWN_NAMES |= {c.prefix + name for c in COMPONENTS.values() for name in c.model_fields}
+# The options and settings whose values are text, even if they look like a number.
+TEXT_NAMES = OTHER_NAMES - {"replica_delay"} | {
+    model.prefix + name
+    for model in (COMPONENTS | {"options": Options}).values()
+    for name, field in model.model_fields.items()
+    if is_text(field.annotation)
+}

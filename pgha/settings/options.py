@@ -16,7 +16,7 @@ class Options(Component, prefix=""):
     + description: its values, in errors
     """
 
-    # pyinfra turns `--data target=20260301` into a number.
+    # An option in group_data may be a number, such as target = 20260301.
     model_config = ConfigDict(coerce_numbers_to_str=True)
 
     # deploy.py

@@ -4,7 +4,8 @@ A description completes the hint "Use …." that refuses an invalid value.
 """
 
 from enum import StrEnum
-from typing import Annotated, Any, ClassVar
+from types import NoneType, UnionType
+from typing import Annotated, Any, ClassVar, Union, get_args, get_origin
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
@@ -118,3 +119,12 @@ def accepts(kind: Any, name: str) -> bool:
     except ValidationError:
         return False
     return True
+
+
+def is_text(kind: Any) -> bool:
+    """Return whether each value of a type is text, or None."""
+    if get_origin(kind) is Annotated:
+        return is_text(get_args(kind)[0])
+    if get_origin(kind) in (Union, UnionType):
+        return all(is_text(each) for each in get_args(kind))
+    return kind in (str, NoneType)
