@@ -240,4 +240,5 @@ $(BIN)/promtool: .venv/ready
 	@$(BIN)/pip install -q --disable-pip-version-check --require-hashes -r requirements-dev.lock
 	@printf '#!/bin/sh\nexec "%s/python" "%s/pgha_cli" "$$@"\n' "$(CURDIR)/$(BIN)" "$(CURDIR)" >$(BIN)/pgha
 	@chmod +x $(BIN)/pgha
+	@cd .venv/lib/python*/site-packages && ln -sf "$(CURDIR)/pgha_cli" "$(CURDIR)/pyinfra_pgha" .
 	@touch $@

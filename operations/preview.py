@@ -1,32 +1,52 @@
 """The end of `pgha plan`: the operations that would change a host."""
 
-from pyinfra import host, state
+from pyinfra import host, inventory, state
+from pyinfra.api import Host
 
 from operations import record, run
 from operations.status import changes_table
-from operations.util.run_state import per_run
-from operations.util.screen import operation_name
-
-_pending = per_run(dict[str, list[str]])
+from operations.util.run_state import once
+from operations.util.screen import is_own_step, operation_name
 
 
-def pending_operations() -> list[str]:
-    """Return the prepared operations that have a command for this host."""
-    prepared = state.ops[host].items()
-    return [operation_name(each) for each, data in prepared if data.operation_meta.will_change]
+def pending_operations(member: Host, only_own: bool = False) -> list[str]:
+    """Return the prepared operations that have a command for a host.
+
+    An own step with `_if` is left out: it would seem to be due each time.
+    """
+    names = []
+    for identifier, data in state.ops[member].items():
+        counts = not data.global_arguments["_if"] if is_own_step(identifier) else not only_own
+        if counts and data.operation_meta.will_change:
+            names.append(operation_name(identifier))
+    return names
 
 
 def report() -> None:
-    """Collect this host's operations if this run is a plan. The last host prints those of all."""
-    if not (run.is_preview() and run.task().name == "deploy"):
-        return
-    is_new = not record.applied[host.name].version
-    _pending()[host.name] = ["Set up the host"] if is_new else pending_operations()
-    if _pending().keys() < {*run.active_hosts()}:
-        return
+    """Print the operations of all hosts at the end of this run, if it is a plan."""
+    if run.is_preview() and run.task().name == "deploy":
+        _pending(host)  # now, while the host is connected. pyinfra remembers the results.
+        _report_at_end()
+
+
+@once
+def _report_at_end() -> None:
+    run.report_at_end(_text)
+
+
+def _pending(member: Host) -> list[str]:
+    applied = record.applied.get(member.name)
+    if applied and not applied.version:
+        return ["Set up the host", *pending_operations(member, only_own=True)]
+    return pending_operations(member)
+
+
+def _text() -> str:
+    if not run.has_completed():
+        return ""
     changes: dict[str, list[str]] = {}
-    for name, operations in sorted(_pending().items()):
-        for title in dict.fromkeys(operations):
-            changes.setdefault(title, []).append(name)
+    for member in sorted(inventory.get_active_hosts(), key=lambda each: each.name):
+        for title in dict.fromkeys(_pending(member)):
+            changes.setdefault(title, []).append(member.name)
     changes.pop(record.NAME, None)
-    run.report("\n".join(changes_table(changes, is_preview=True)))
+    return "\n".join(changes_table(changes, is_preview=True))

@@ -5,7 +5,7 @@ A description that cannot work is refused before any host is touched.
 
 import difflib
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from fnmatch import fnmatch
 from functools import cache
 from pathlib import Path
@@ -19,8 +19,10 @@ from pyinfra.context import ctx_state
 from operations import operation
 from operations.util import connection, inventories, manual, other_site
 from operations.util.errors import report_errors
+from operations.util.run_state import per_run
 from operations.util.screen import clear, current, terminal
 from pgha import PROJECT
+from pgha import tasks as table
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import GROUPS, Host
@@ -33,6 +35,7 @@ from pgha.tasks import ANY, TASKS, Task, command, of_script
 
 DEPLOY = str(PROJECT / "deploy.py")
 SCRIPTS = (Path(DEPLOY), PROJECT / "verify.py", *PROJECT.glob("day2/*.py"))
+INTERRUPTED = 130  # the exit status after Ctrl-C
 
 # The phases in their order, and the groups whose hosts take part in each.
 PHASES = {
@@ -58,7 +61,10 @@ unfit_hosts: dict[str, tuple[str, str]] = {}
 absent: set[str] = set()
 """The members whose Patroni does not answer, and without which the user wants to continue."""
 
-_reports: list[str] = []
+other_hosts = per_run(set[str])
+"""The hosts of this run that are not in the cluster. Only the user's own steps work on them."""
+
+_reports: list[str | Callable[[], str]] = []
 _exit_status: list[int] = []
 
 
@@ -72,13 +78,18 @@ def start(options: dict[str, Any]) -> None:
     with report_errors():
         user_files.check(Path(options["inventory"]))
         for each in tasks():
-            check_data_names(each, _data())
+            check_data_names(each, _data(), has_own_steps=bool(table.own_script))
         for option in ("serial", "no_wait"):
             if options.get(option) and (task().locks or task().runs_in != ANY):
                 raise ClusterError(
                     f"cannot run with --{option.replace('_', '-')}: the hosts wait for each other",
                     "Leave this option out.",
                 )
+
+
+def has_started() -> bool:
+    """Return whether a config.py or the command `pgha` has called `start`."""
+    return "operations" in command_line or "task" in command_line
 
 
 def _data() -> dict[str, str]:
@@ -107,8 +118,15 @@ def tasks() -> list[Task]:
     if "task" in command_line:
         return [TASKS[command_line["task"]]]
     paths = [Path(name).resolve() for name in command_line.get("operations", ())]
-    own = [path for path in paths if path in SCRIPTS]
-    return [of_script(str(path.relative_to(PROJECT)), _data()) for path in own]
+    scripts = [str(path.relative_to(PROJECT)) for path in paths if path in SCRIPTS]
+    if table.own_script and not scripts:
+        scripts = ["deploy.py"]
+    return [of_script(script, _data()) for script in scripts]
+
+
+def deploy_script() -> str:
+    """Return the script of a deploy: the user's own if it calls pgha, or else ours."""
+    return table.own_script or DEPLOY
 
 
 def task() -> Task:
@@ -138,6 +156,17 @@ def report(text: str) -> None:
     _reports.append(text)
 
 
+def report_at_end(text_of: Callable[[], str]) -> None:
+    """Like `report`, for a result that includes the user's own steps after the deploy."""
+    _reports.append(text_of)
+
+
+def has_completed() -> bool:
+    """Return whether pyinfra, which is ending, has met no error and no Ctrl-C."""
+    end = sys.exception()
+    return isinstance(end, SystemExit) and end.code != INTERRUPTED
+
+
 def exit_with(status: int) -> None:
     """End pyinfra with this exit status if nothing fails."""
     _exit_status.append(status)
@@ -146,7 +175,9 @@ def exit_with(status: int) -> None:
 def print_reports() -> None:
     """Print what `report` has collected."""
     while _reports:
-        echo(_reports.pop(0))
+        report = _reports.pop(0)
+        if text := report if isinstance(report, str) else report():
+            echo(text)
 
 
 # --- the cluster ------------------------------------------------------------------------------
@@ -179,8 +210,8 @@ def options() -> Options:
 
 
 def active_hosts() -> list[str]:
-    """Return the names of the hosts in this run that still answer."""
-    return [member.name for member in inventory.get_active_hosts()]
+    """Return the names of the cluster's hosts in this run that still answer."""
+    return [each.name for each in inventory.get_active_hosts() if each.name not in other_hosts()]
 
 
 def first_of(members: Iterable[Host] | Inventory) -> bool:
@@ -222,7 +253,7 @@ def interrupt(*_: object) -> NoReturn:
         " the same command again.",
         file=terminal(),
     )
-    sys.exit(130)
+    sys.exit(INTERRUPTED)
 
 
 def require_hosts() -> None:

@@ -93,7 +93,6 @@ def print_status(
     if state.is_executing and run.first_of(members or cluster.hosts):
         unknown = ["", "This run includes no database host, so the cluster's status is unknown."]
         is_last = after_deploy and not run.options().leaving  # a removal continues after its deploy
-        changes = ["", *changes_table(_changes()), *_next_step()] if is_last else []
         needed = _deployed_members(members) if is_last else set()
         reported = _read_members(cluster, needed) if members else []
         if run.task().name == "status" and run.is_given("verify_format", "json"):
@@ -104,7 +103,10 @@ def print_status(
             if members
             else [*unknown, *_unusual(node, conditions)]
         )
-        run.report("\n".join([*lines, *changes]))
+        run.report("\n".join(lines))
+        if is_last:
+            run.report_at_end(changes_text)
+            run.report("\n".join(_next_step()))
         if lost := _unreachable(reported, needed):
             raise ClusterError(
                 f"the deploy has made its changes, but Patroni on {listed(lost)} is unreachable",
@@ -265,6 +267,11 @@ def _next_step() -> list[str]:
     return ["", ca_rotation.next_step(before, now, secrets_source().is_writable)]
 
 
+def changes_text() -> str:
+    """Return what this run has changed, after an empty line."""
+    return "\n".join(["", *changes_table(_changes())])
+
+
 def _changes() -> dict[str, list[str]]:
     """Return what this run has changed, except for its own records: the hosts by operation."""
     changes: dict[str, dict[str, None]] = {}
@@ -346,13 +353,10 @@ def _sites(cluster: Cluster) -> list[str]:
 
 
 def _endpoints(cluster: Cluster) -> list[str]:
-    virtual_ip, tls = cluster.haproxy.virtual_ip, cluster.tls
-    addresses = [virtual_ip] if virtual_ip else [*cluster.client_addresses]
     trusted = f"copy {cluster.server_ca_file} from any host"
-    if tls.certificate_file:
-        addresses = [name for name in tls.client_names if "*" not in name][:1] or addresses
-        trusted = f"the root CA of {tls.certificate_file}"
-    address, *others = addresses
+    if cluster.tls.certificate_file:
+        trusted = f"the root CA of {cluster.tls.certificate_file}"
+    address, *others = cluster.advertised_addresses
     rows = [
         (
             f"postgresql://{quote(cluster.app.role)}@{address}:{port}/{database}?sslmode=verify-full",

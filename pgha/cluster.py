@@ -254,6 +254,14 @@ class Cluster(Settings):
         return (*addresses, virtual_ip) if virtual_ip else addresses
 
     @property
+    def advertised_addresses(self) -> tuple[str, ...]:
+        """Return what a URL names: a name in the company's certificate, or the fewest addresses."""
+        names = [name for name in self.tls.client_names if "*" not in name]
+        if self.tls.certificate_file and names:
+            return (names[0],)
+        return (self.haproxy.virtual_ip,) if self.haproxy.virtual_ip else self.client_addresses
+
+    @property
     def dedicated_ports(self) -> dict[str, int]:
         """Return HAProxy's port for each purpose that a replica has."""
         ports = {REPORTS: self.haproxy.reports_port, DELAYED: self.haproxy.delayed_port}

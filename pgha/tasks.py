@@ -187,24 +187,33 @@ def of_script(script: str, data: Mapping[str, str]) -> Task:
 has_own_commands = False
 """Whether `pgha` has started this process, and not pyinfra."""
 
+own_script = ""
+"""The user's script that deploys the cluster in this run. Such a project has no other of ours."""
+
 
 def command(name: str, **options: object) -> str:
     """Return a task with options, as this user would type it."""
     task = TASKS.get(name, Task(name, name))
-    if task.script and not has_own_commands:
-        start = task.script
+    is_for_pgha = has_own_commands or bool(own_script and task.script != "deploy.py")
+    if task.script and not is_for_pgha:
+        start = own_script or task.script
     else:
         argument = options.pop(task.argument, None)
         start = f"pgha {name}" + ("" if argument is None else f" {quote(str(argument))}")
-    return " ".join([start, *(option(key, value) for key, value in options.items() if value)])
+    words = (_option(key, value, is_for_pgha) for key, value in options.items() if value)
+    return " ".join([start, *words])
 
 
 def option(name: str, value: object = "") -> str:
     """Return an option of the scripts, as this user would type it."""
+    return _option(name, value, has_own_commands)
+
+
+def _option(name: str, value: object, is_for_pgha: bool) -> str:
     text = quote(str(value)) if value else ""
     if name == "preview":
-        return "--preview" if has_own_commands else "--dry"
-    if not has_own_commands:
+        return "--preview" if is_for_pgha else "--dry"
+    if not is_for_pgha:
         return f"--data {name}={text}" if value else f"{name}="
     flag = "--from" if name == "leaving_group" else f"--{name.replace('_', '-')}"
     return flag if text in ("", "yes") else f"{flag} {text}"

@@ -30,6 +30,8 @@ def describe(folder: Path, address: str, given: Mapping[str, str | None], asks: 
     if not is_host_address(address):
         raise ClusterError(f"--from cannot be {address!r}", "Use the IPv4 address of the host.")
     examples.refuse([address], "--from")
+    if any((folder / name).exists() for name in ("inventory.py", "group_data/all.py")):
+        raise ClusterError(f"{folder} has a cluster already", "Choose another name, or edit it.")
     missing = [key for key in ("haproxy", "backup", "clients", "user") if not given[key]]
     if missing and not asks:  # `pgha new` would write examples
         raise click.UsageError(f"Add --{', --'.join(missing)}.")

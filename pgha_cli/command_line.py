@@ -68,6 +68,12 @@ def _ask_password(_: click.Context, __: click.Parameter, asks: bool) -> None:
         os.environ[SUDO_PASSWORD] = getpass("sudo password: ")
 
 
+# For the deploy within a restore or an adoption, which must not depend on any other host.
+ONLY_CLUSTER = click.option(
+    "--only-cluster", is_flag=True, hidden=True, expose_value=False, callback=_remember
+)
+
+
 class Commands(click.Group):
     """All commands, by heading. Errors have a problem and a hint."""
 
@@ -190,5 +196,6 @@ def run(
     task: str, data: Mapping[str, object] | None = None, *arguments: str, confirms: bool = False
 ) -> None:
     """Run the script of a task for this cluster, and exit with its status."""
-    verbose = "pgha.verbose" in click.get_current_context().meta
-    scripts.run(inventory(), TASKS[task].script, data, arguments, confirms, verbose)
+    meta = click.get_current_context().meta
+    verbose, has_own_steps = "pgha.verbose" in meta, "pgha.only_cluster" not in meta
+    scripts.run(inventory(), TASKS[task].script, data, arguments, confirms, verbose, has_own_steps)

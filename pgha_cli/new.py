@@ -1,9 +1,10 @@
-"""Create the folder of a cluster: its inventory and its settings."""
+"""Create the folder of a cluster, or add to a project of pyinfra what it lacks."""
 
 import re
 from collections.abc import Mapping
 from ipaddress import ip_network
 from pathlib import Path
+from textwrap import indent
 from typing import Any
 
 import click
@@ -13,12 +14,17 @@ from pgha.errors import ClusterError
 from pgha.inventory.examples import BACKUP, DATABASE, HAPROXY
 from pgha.settings.literals import wrapped
 from pgha_cli import new_bucket
+from pyinfra_pgha import project, scripts
 
 NAME = re.compile(r"[a-z][a-z0-9-]{0,49}")
+# What an inventory contains if it describes a cluster, itself or by a file of Terraform.
+CLUSTER = re.compile(r"^[^#\n]*\b(postgres\b[\w ,]*=|pgha\.inventory)", re.MULTILINE)
 TARGETS = {
     "inventory.py": "inventory.py.j2",
     "group_data/all.py": "settings.py.j2",
     ".gitignore": "gitignore.j2",
+    "deploy.py": "deploy.py.j2",
+    "config.py": "config.py.j2",
 }
 # What the files contain if nothing is given.
 EXAMPLES: dict[str, Any] = {
@@ -38,19 +44,68 @@ QUESTIONS = {
 
 
 def create(folder: Path, given: Mapping[str, str | None], asks: bool) -> list[Path]:
-    """Write the files of a new cluster, which has the folder's name. Returns their paths.
+    """Write the missing files of a cluster, which has the folder's name. Returns their paths.
+
+    It changes no file that exists, but prints the lines that such a file needs.
 
     + given: the answers to QUESTIONS that options have given
     + asks: ask for the others; otherwise, the files have examples
     """
+    lacking = [target for target in TARGETS if not _is_complete(folder, target)]
+    if "inventory.py" not in lacking and (any(given.values()) or not lacking):
+        raise ClusterError(f"{folder} has a cluster already", "Choose another name, or edit it.")
+    values: dict[str, Any] = EXAMPLES | {"bucket": ""}
+    bucket: dict[str, str] = {}
+    if {"inventory.py", "group_data/all.py"} & {*lacking}:
+        values["name"] = _name(folder)
+    if "inventory.py" in lacking:
+        answers, bucket = _answers(given, asks)
+        values |= answers
+    written = []
+    for target in lacking:
+        path, text = folder / target, files.render(f"cluster/{TARGETS[target]}", **values)
+        if path.exists():
+            lines = text.rpartition('"""\n\n')[2]  # without the docstring
+            click.echo(f"Add this to {path}:\n\n{indent(lines, '    ')}")
+        else:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text)
+            written.append(path)
+    return written + (new_bucket.write_keys(bucket, folder / "secrets.yml", asks) if bucket else [])
+
+
+def _is_complete(folder: Path, target: str) -> bool:
+    """Return whether a folder has what one of TARGETS provides."""
+    path = folder / target
+    text = path.read_text(errors="replace") if path.is_file() else ""
+    match target:
+        case "deploy.py":
+            return project.calls_deploy(path, folder)
+        case "config.py":
+            return scripts.is_configured(folder)
+        case ".gitignore":
+            return "secrets" in text
+        case "inventory.py":
+            return bool(CLUSTER.search(text))
+    # New settings would rename a cluster that has been deployed with the default name.
+    has_settings = path.is_file() or (folder / "secrets.yml").exists()
+    return "cluster_name" in text or (has_settings and _is_complete(folder, "inventory.py"))
+
+
+def _name(folder: Path) -> str:
     name = folder.resolve().name
+    if folder.is_dir() and any(folder.iterdir()):  # a project cannot choose another name
+        name = re.sub("[^a-z0-9]+", "-", name.lower()).strip("-")
     if not NAME.fullmatch(name):
         raise ClusterError(
             f"a cluster cannot have the name {name!r}",
             "Use lower-case letters, digits and dashes, with a letter first.",
         )
-    if any((folder / target).exists() for target in TARGETS):
-        raise ClusterError(f"{folder} has a cluster already", "Choose another name, or edit it.")
+    return name
+
+
+def _answers(given: Mapping[str, str | None], asks: bool) -> tuple[dict[str, Any], dict[str, str]]:
+    """Return the values for the templates, and the bucket if backups go to one."""
     answers, examples = dict[str, Any](), EXAMPLES
     bucket: dict[str, str] = {}
     for key in QUESTIONS:
@@ -64,13 +119,7 @@ def create(folder: Path, given: Mapping[str, str | None], asks: bool) -> list[Pa
     if bucket and answers["haproxy"] == [HAPROXY]:  # three hosts are a whole cluster
         answers["haproxy"] = answers["database"]
     answers["bucket"] = bucket and wrapped(bucket)
-    written = []
-    for target, template in TARGETS.items():
-        path = folder / target
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(files.render(f"cluster/{template}", name=name, **answers))
-        written.append(path)
-    return written + (new_bucket.write_keys(bucket, folder / "secrets.yml", asks) if bucket else [])
+    return answers, bucket
 
 
 def _answer(key: str, given: str | None, example: Any, asks: bool) -> Any:

@@ -23,8 +23,11 @@ from operations.util.failures import failures
 from operations.util.screen import Screen
 from pgha.text import count
 from pgha_cli import PROJECT
+from pyinfra_pgha import project
+from pyinfra_pgha import scripts as own_scripts
 
 KEPT_LOGS = 50
+WITH_OWN_STEPS = ("deploy.py", "day2/drift.py")
 
 
 def run(
@@ -34,6 +37,7 @@ def run(
     arguments: Sequence[str] = (),
     confirms: bool = False,
     verbose: bool = False,
+    has_own_steps: bool = True,
 ) -> None:
     """Run a script for a cluster, and exit with its status.
 
@@ -41,6 +45,7 @@ def run(
     + arguments: for pyinfra itself; without `--dry`, it gets `-y`
     + confirms: asks before sessions end or data is lost
     + verbose: print the equivalent command of pyinfra
+    + has_own_steps: a deploy or drift check uses the folder's deploy.py, if that calls pgha
     """
     given = [
         f"--data={name}={value}" for name, value in (options or {}).items() if value is not None
@@ -49,6 +54,7 @@ def run(
     if verbose:
         command = ["pyinfra", os.path.relpath(inventory), script, *start, *arguments, *given]
         click.echo(shlex.join(command), err=True)
+    files = _script_and_config(inventory.parent, script, has_own_steps)
     log = _open_log(inventory, Path(script).stem)
     terminal = Screen(sys.stderr, confirms)
     os.chdir(inventory.parent)
@@ -58,10 +64,7 @@ def run(
         try:
             # A second process would start more slowly, and show its progress only in a log.
             pyinfra_command.main(
-                [
-                    str(inventory), str(PROJECT / script), f"--config={PROJECT / 'config.py'}",
-                    *start, *arguments, *given,
-                ],
+                [str(inventory), *files, *start, *arguments, *given],
                 prog_name="pyinfra", standalone_mode=False, obj=terminal,
             )  # fmt: skip
         except click.ClickException as failure:
@@ -75,6 +78,25 @@ def run(
         click.secho(manual.with_commands("\n".join(problems)), fg="red", err=True)
         click.echo(f"The complete log: {log.name}", err=True)
     sys.exit(status)
+
+
+def _script_and_config(folder: Path, script: str, has_own_steps: bool) -> list[str]:
+    """Return pyinfra's arguments for both. By default, it reads the folder's config.py."""
+    if has_own_steps and script in WITH_OWN_STEPS and _is_project(folder):
+        return [script if script == "deploy.py" else str(PROJECT / script)]
+    return [str(PROJECT / script), f"--config={PROJECT / 'config.py'}"]
+
+
+def _is_project(folder: Path) -> bool:
+    """Return whether a folder has a deploy.py that calls pgha; refuse one without its config.py."""
+    script = folder / "deploy.py"
+    if not project.calls_deploy(script, folder):
+        if script.exists() and not (folder / "operations" / "preflight").exists():  # a checkout
+            click.echo(f"{script} does not call deploy_cluster(), so it is left out", err=True)
+        return False
+    if not own_scripts.is_configured(folder):
+        raise click.ClickException(project.NO_CONFIGURATION)
+    return True
 
 
 def _set_up_pyinfra() -> None:

@@ -17,6 +17,7 @@ FLOORS = ("agents", "pgha", "facts", "chaos", "operations", "scripts")
 # These know the components, which must not know them: their packages would import each other.
 ABOVE_COMPONENTS = (
     "operations.checks", "operations.preflight", "operations.procedures", "operations.sessions",
+    "operations.startup",
 )  # fmt: skip
 MAX_LINES, MAX_FUNCTION_LINES = 500, 50
 
@@ -108,7 +109,7 @@ def test_the_wheel_has_every_folder_and_script() -> None:
         "templates",
         "pyproject.toml",
     }
-    assert included == needed - {"pgha_cli", "inventory.py"}
+    assert included == needed - {"pgha_cli", "pyinfra_pgha", "inventory.py"}
 
 
 def test_the_folders_of_pgha_do_not_import_each_other() -> None:

@@ -6,7 +6,7 @@ advanced to its first command. If it has one, the next deploy would change this 
 
 import json
 
-from pyinfra import host
+from pyinfra import host, inventory
 
 from facts.postgresql import AlteredParameters
 from operations import preview, run
@@ -21,14 +21,17 @@ _differences: dict[str, list[str]] = {}
 """By host name: the operations that would change it, and what they would not."""
 
 
-def collect(node: Node) -> None:
-    """Collect what differs on this host. The last host prints the result of all."""
-    differences = preview.pending_operations()
+def collect(node: Node | None) -> None:
+    """Collect what differs on this host. The last host prints the result of all.
+
+    + node: None for a host that only the user's own steps change
+    """
+    differences = preview.pending_operations(host)
     # A drift check only compares, so no operation may run.
     host.op_hash_order.clear()
-    _differences[host.name] = differences + _altered_parameters(node)
-    if _differences.keys() >= set(run.active_hosts()):
-        _print(node.cluster)
+    _differences[host.name] = differences + (_altered_parameters(node) if node else [])
+    if _differences.keys() >= {each.name for each in inventory.get_active_hosts()}:
+        _print(run.cluster())
 
 
 def _altered_parameters(node: Node) -> list[str]:
@@ -40,7 +43,7 @@ def _altered_parameters(node: Node) -> list[str]:
 
 
 def _print(cluster: Cluster) -> None:
-    hosts = {m.name: _differences[m.name] for m in cluster.hosts if _differences.get(m.name)}
+    hosts = {m.name: _differences[m.name] for m in inventory if _differences.get(m.name)}
     if hosts:
         run.exit_with(DRIFT_STATUS)
     if cluster.verify.format == "json":

@@ -22,7 +22,7 @@ from operations.util.reading import read, read_together
 from operations.util.run_state import once, per_run
 from pgha.cluster import SSH_PORT, Node
 from pgha.errors import ClusterError
-from pgha.hosts import Host
+from pgha.hosts import GROUPS, Host
 from pgha.procedures import states
 from pgha.procedures.states import Condition
 from pgha.safety import PatroniMember, leader
@@ -63,6 +63,7 @@ def enter(more: More = lambda _: (), leaving: Sequence[Host] = ()) -> Node:
     + more: facts to read in the same command, so that `read` has them
     + leaving: hosts of this run that the cluster no longer has
     """
+    _require_member(leaving)
     _pass(more, leaving, drops_unfit=False)
     return survey().nodes[host.name]
 
@@ -71,6 +72,16 @@ def enter_if_fit(more: More = lambda _: ()) -> Node | None:
     """Return this host. If it cannot be a node, continue with the other hosts."""
     _pass(more, (), drops_unfit=True)
     return survey().nodes.get(host.name)
+
+
+@report_errors()
+def _require_member(leaving: Sequence[Host]) -> None:
+    """Refuse a user's copy of deploy.py that runs without our config.py, or for another host."""
+    hint = "Call deploy_cluster() in your script instead: see docs/pyinfra.md."
+    if not run.has_started():
+        raise ClusterError("pgha's scripts cannot run without its config.py", hint)
+    if all(each.name != host.name for each in (*run.cluster().hosts, *leaving)):
+        raise ClusterError(f"{host.name} is in none of the groups {', '.join(GROUPS)}", hint)
 
 
 @once
@@ -200,7 +211,7 @@ def _identify(this_host: Host) -> Node:
             f"{name} does not have sudo", "Install the package sudo there. Root needs it, too."
         )
     if not info["sudo"]:
-        connection.unlock_sudo()
+        connection.unlock_sudo([each.name for each in (*cluster.hosts, *survey().leaving)])
     try:
         platform = platforms.of(info["os_release"], cluster.postgresql.version)
     except platforms.UnsupportedPlatform as system:

@@ -2,6 +2,7 @@
 
 import os
 import time
+from typing import NoReturn
 
 import gevent
 from pyinfra import inventory, state
@@ -10,10 +11,11 @@ from pyinfra.api.exceptions import ConnectError
 
 from facts.host import HostIdentity
 from operations import run
-from operations.util import connection, hanging, patches, ssh
+from operations.util import connection, hanging, inventories, patches, ssh
 from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.screen import tell
+from pgha import tasks
 from pgha.errors import ClusterError
 from pgha.inventory import examples
 from pgha.secrets import store
@@ -30,26 +32,24 @@ def choose() -> None:
     """Connect, and limit the run to the hosts that answer; or refuse it (ClusterError)."""
     task = run.task()
     run.require_hosts()
-    selected = [each for each in inventory if state.is_host_in_limit(each)]
+    selected = inventories.members_first(filter(state.is_host_in_limit, inventory))
     if not task.uses:  # pyinfra runs a script only for a host
         patches.never_connect(selected[0])
         state.limit_hosts = selected[:1]
         return
     known = {each.name: each for each in run.cluster().hosts}
+    # A removal has chosen its hosts already, among them those that the cluster no longer has.
+    members = [each for each in selected if each.name in known or task.name == "remove"]
+    others = [each for each in selected if each not in members and tasks.own_script]
+    run.other_hosts().update(each.name for each in others)
     useful = {each.name for group in task.uses for each in run.cluster().group(group)}
-    used = [each for each in selected if each.name not in known or each.name in useful]
-    _refuse_examples(selected[0])
-    _connect(used, is_hasty=task.name == "status")
+    used = [each for each in members if each.name not in known or each.name in useful]
+    _refuse_examples()
+    _connect([*used, *others], is_hasty=task.name == "status")
     _leave_hanging(used)
     down = connection.down()
-    if not any(each.connected for each in used):
-        for name, cause in connection.hanging().items():
-            raise ClusterError(f"{name} cannot work: {cause}", connection.HANGING_HINT)
-        problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
-        raise ClusterError(
-            "\n".join(problems) or f"this run has no host of {listed(task.uses)}",
-            "Try ssh to it as the deploying user." if down else "Leave out --limit and --exclude.",
-        )
+    if not any(each.connected for each in used or others):
+        _refuse_without_hosts()
     for each in used:
         if each.name in known and not each.connected and known[each.name].groups & run.needs():
             problem = f"could not connect to it: {down[each.name]}"
@@ -57,18 +57,31 @@ def choose() -> None:
     for name, cause in connection.hanging().items():
         run.unfit_hosts[name] = f"{name} cannot work: {cause}", connection.HANGING_HINT
     # In a partial task, hosts that are down stay in the run, and pyinfra marks them as failed.
-    if not task.is_partial:
-        state.limit_hosts = [each for each in used if each.connected]
+    # So it does with the other hosts, whose steps are then missing.
+    staying = members if task.is_partial else [each for each in used if each.connected]
+    state.limit_hosts = [*staying, *others]
     for name, reason in down.items() if task.name not in ("status", "check") else ():
         tell(f"{name} is down, so this continues without it: {reason}")
 
 
-def _refuse_examples(first: Connection) -> None:
+def _refuse_without_hosts() -> NoReturn:
+    for name, cause in connection.hanging().items():
+        raise ClusterError(f"{name} cannot work: {cause}", connection.HANGING_HINT)
+    down = connection.down()
+    problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
+    raise ClusterError(
+        "\n".join(problems) or f"this run has no host of {listed(run.task().uses)}",
+        "Try ssh to it as the deploying user." if down else "Leave out --limit and --exclude.",
+    )
+
+
+def _refuse_examples() -> None:
     """Refuse an inventory that was not filled in. With secrets, the cluster may really be there."""
-    secrets = store.source(os.environ, first.data.dict(), run.inventory_directory())
+    members = [inventory.get_host(each.name) for each in run.cluster().hosts]
+    secrets = store.source(os.environ, members[0].data.dict(), run.inventory_directory())
     exists = secrets.command or (os.access(secrets.path, os.F_OK) and not store.is_new(secrets))
     if not exists:
-        logins = [each.data.get("ssh_hostname", each.name) for each in inventory]
+        logins = [each.data.get("ssh_hostname", each.name) for each in members]
         examples.refuse([*logins, *(each.address for each in run.cluster().hosts)], "the inventory")
 
 

@@ -25,7 +25,7 @@ from operations.util.errors import readable, report_errors
 from operations.util.files import File
 from operations.util.reading import read, read_if_up
 from operations.util.wait import look_at, wait_for_all, wait_until
-from pgha.cluster import Node
+from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets, company_certificate
 from pgha.secrets.company_certificate import Chain
@@ -210,8 +210,13 @@ def _identities(node: Node) -> list[ServiceIdentity]:
     return [each for each in identities if each.service in ("postgres", "pgbouncer")]
 
 
+def trusted_by_clients(cluster: Cluster, secrets: Secrets, kept: str = "") -> str:
+    """Return the CAs of all certificates that the ports of applications may present, as PEM."""
+    texts = "".join([secrets.ca.certificate, cluster.other_ca, *roots(), kept])
+    return "".join(dict.fromkeys(CERTIFICATE.findall(texts)))
+
+
 def _write_trust(node: Node, secrets: Secrets, kept: str = "") -> Commands:
-    texts = "".join([secrets.ca.certificate, node.cluster.other_ca, *roots(), kept])
-    content = "".join(dict.fromkeys(CERTIFICATE.findall(texts)))
+    content = trusted_by_clients(node.cluster, secrets, kept)
     reload = RELOAD_PGBOUNCER if node.is_haproxy else ""  # libpq reads it for each connection
     yield from files.update([File(SERVERS_FILE, content)], "it has the current CAs", reload)

@@ -6,7 +6,7 @@ Firewalls and NAT forget idle connections, and a command on such a connection ne
 import os
 import re
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from getpass import getpass
 from pathlib import Path
@@ -28,6 +28,14 @@ ANSWER_SECONDS = 60
 KEEPALIVE_SECONDS = 30
 # Runs that this one starts inherit it, so the user types it once.
 SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
+AS_ROOT = {
+    "_sudo": True, "_sudo_user": "", "_use_sudo_login": False, "_su_user": "", "_doas": False,
+    "_dzdo": False, "_shell_executable": facts.SHELL, "_chdir": "", "_get_pty": False,
+}  # fmt: skip
+IN_STEP = {
+    "_ignore_errors": False, "_continue_on_error": False, "_serial": False, "_run_once": False,
+    "_parallel": 0,
+}  # fmt: skip
 
 _after_reconnect: list[Callable[[], bool]] = []
 down = per_run(dict[str, str])
@@ -40,9 +48,10 @@ HANGING_HINT = 'See "A member hangs" in docs/failover.md.'
 def configure(config: Any) -> None:
     # Some of what we use is not pyinfra's public API, so test a newer release before allowing it.
     config.REQUIRE_PYINFRA_VERSION = ">=3.10,<3.11"
-    config.SUDO, config.SHELL = True, facts.SHELL
-    # Stop at the first failure: continuing with the other members could lose the quorum.
-    config.FAIL_PERCENT = 0
+    if not tasks.own_script:  # its configuration is for its own steps
+        config.SUDO, config.SHELL = True, facts.SHELL
+        # Stop at the first failure: continuing with the other members could lose the quorum.
+        config.FAIL_PERCENT = 0
     patches.hide_tracebacks()
     patches.report_closed_connections()
     patches.remember_argument_types()
@@ -54,6 +63,15 @@ def configure(config: Any) -> None:
     if not known_hosts.exists():  # pyinfra cannot connect without it
         known_hosts.parent.mkdir(mode=0o700, exist_ok=True)
         known_hosts.touch(mode=0o600)
+
+
+def arguments_of_reads() -> dict[str, Any]:
+    """Return pyinfra's global arguments that a user's own script must not change for pgha."""
+    return AS_ROOT if tasks.own_script else {}
+
+
+def arguments_of_operations() -> dict[str, Any]:
+    return AS_ROOT | IN_STEP if tasks.own_script else {}
 
 
 def give_up(other: Host, reason: str) -> None:
@@ -85,9 +103,9 @@ def sudo_password(name: str) -> str:
     return password
 
 
-def unlock_sudo() -> None:
-    """Use the password for sudo on all hosts; raises ClusterError if this one refuses it."""
-    patches.use_sudo_password(sudo_password(host.name))
+def unlock_sudo(names: Collection[str]) -> None:
+    """Use the password for sudo on some hosts; raises ClusterError if this one refuses it."""
+    patches.use_sudo_password(sudo_password(host.name), names)
     if not host.run_shell_command("true", _sudo=True)[0]:
         raise ClusterError(
             f"sudo on {host.name} did not accept the password",

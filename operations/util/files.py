@@ -24,7 +24,7 @@ from pyinfra.api import QuoteString, StringCommand
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState, FilesAndUnits, PathState, redacted
 from operations import Commands
-from operations.util import reading
+from operations.util import connection, reading
 from operations.util.errors import readable
 from operations.util.screen import say
 from pgha import PROJECT
@@ -126,8 +126,9 @@ def read(
         )
     began = time.monotonic()
     current = host.get_fact(
-        FilesAndUnits, paths=paths, units=list(units), show=bool(state.config.DIFF)
-    )
+        FilesAndUnits, paths=paths, units=list(units), show=bool(state.config.DIFF),
+        **connection.arguments_of_reads(),
+    )  # fmt: skip
     current = readable(current, ", ".join([*paths, *units]))
     remember(known, current, began)
     return current

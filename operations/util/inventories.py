@@ -1,13 +1,15 @@
 """The cluster that an inventory of pyinfra describes, with this project's default settings."""
 
 import runpy
+from collections.abc import Iterable
 from functools import cache
 from typing import Any
 
-from pyinfra.api import Inventory
+from pyinfra.api import Host, Inventory
 
 from pgha import PROJECT
 from pgha.cluster import Cluster
+from pgha.hosts import GROUPS
 from pgha.inventory.names import InventoryHost
 from pgha.inventory.validation import build_cluster
 from pgha.settings.parameters import normalized
@@ -19,9 +21,14 @@ def cluster_of(inventory: Inventory) -> Cluster:
     """Return the cluster of an inventory; raises ClusterError for a mistake in it."""
     hosts = (
         InventoryHost(member.name, frozenset(member.groups), _settings(member.data.dict()))
-        for member in inventory
+        for member in members_first(inventory)
     )
     return build_cluster(hosts, _default_settings())
+
+
+def members_first(hosts: Iterable[Host]) -> list[Host]:
+    """Return hosts with those of the cluster first. Other hosts may lack its settings."""
+    return sorted(hosts, key=lambda host: {*GROUPS}.isdisjoint(host.groups))
 
 
 def _settings(data: dict[str, Any]) -> dict[str, Any]:

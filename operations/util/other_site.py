@@ -78,7 +78,8 @@ def _read(directory: Path) -> Folder:
         raise ClusterError(f"there is no {file}", "Name the folder of the other site.")
     user_files.check(file)
     inventory = make_inventory_from_files(str(file), cwd=str(directory))
-    cluster, data = inventories.cluster_of(inventory), next(iter(inventory)).data.dict()
+    cluster = inventories.cluster_of(inventory)
+    data = inventory.get_host(cluster.hosts[0].name).data.dict()
     source = store.source({}, data, directory)
     if not store.is_new(source):
         return Folder(cluster, source, store.read(source), is_new=False)

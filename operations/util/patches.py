@@ -1,7 +1,7 @@
 """Everything that reaches into pyinfra's internals. tests/operations/test_patches.py tests each."""
 
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from functools import cache, partial
 from inspect import Traceback
@@ -11,7 +11,7 @@ from typing import Any, get_type_hints
 
 from gevent.hub import Hub
 from pyinfra import inventory, state
-from pyinfra.api import Host, StringCommand
+from pyinfra.api import Host, QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors.ssh import SSHConnector
@@ -28,6 +28,7 @@ ASKPASS = (
     """ (umask 077; printf '#!/bin/sh\\nexec printenv P\\n' >"$SUDO_ASKPASS.$$") &&"""
     ' chmod u+x "$SUDO_ASKPASS.$$" && mv "$SUDO_ASKPASS.$$" "$SUDO_ASKPASS"; fi; exec sudo -A -p P'
 )
+UNUSUAL_SUDO = ("_get_pty", "_su_user", "_use_sudo_login", "_preserve_sudo_env")
 
 
 def after_inventory(action: Callable[[], object]) -> None:
@@ -83,7 +84,7 @@ def correct_ssh_configuration(correct: Callable[[str, dict[str, Any]], None]) ->
         correct(name, values)
         return values
 
-    SSHConfig.lookup = lookup
+    SSHConfig.lookup = lookup  # type: ignore[method-assign,assignment]
 
 
 def remember_argument_types() -> None:
@@ -116,9 +117,8 @@ def remember_group_data() -> None:
     vars(hosts)["get_groups_data"] = lambda groups: merged(tuple(groups))
 
 
-def add_host(name: str, address: str) -> None:
-    """Add a host that the inventory lacks, with the login of the first host."""
-    model = next(iter(inventory))
+def add_host(name: str, address: str, model: Host) -> None:
+    """Add a host that the inventory lacks, with the login of another one."""
     inventory.host_data[name] = model.data.dict() | {"address": address, "ssh_hostname": address}
     added = inventory.hosts[name] = Host(name, model.inventory, [], SSHConnector)
     # What pyinfra has done for the other hosts.
@@ -148,20 +148,24 @@ def around_commands(host: Host, wrapper: Callable[[Host, Callable[[], Any]], Any
             vars(host)[method.__name__] = partial(call, method)
 
 
-def use_sudo_password(password: str) -> None:
-    """Give sudo a password. Over SSH, pyinfra would put it into each command line."""
-    for host in inventory:
+def use_sudo_password(password: str, names: Collection[str]) -> None:
+    """Give sudo on some hosts a password. Over SSH, pyinfra would put it into each command line."""
+    for host in (inventory.get_host(name) for name in names):
         host.connector_data["prompted_sudo_password"] = password
         if isinstance(host.connector, SSHConnector):
             vars(host.connector)["run_shell_command"] = partial(_run, host.connector, password)
 
 
 def _run(connector: SSHConnector, password: str, command: Any, **options: Any) -> Any:
-    if options.pop("_sudo", False):
+    # A user's own steps may have these. A terminal would show the password that stdin has.
+    is_unusual = any(options.get(key) for key in UNUSUAL_SUDO)
+    if not is_unusual and options.pop("_sudo", False):
         stdin = options.get("_stdin") or []
         lines = stdin.readlines() if hasattr(stdin, "readlines") else stdin
         options["_stdin"] = [password, *([lines] if isinstance(lines, str) else lines)]
-        inner = {key: options.pop(key) for key in ("_env", "_shell_executable") if key in options}
-        command = StringCommand(ASKPASS, "-H", make_unix_command(command, **inner))
+        keys = ("_env", "_shell_executable", "_chdir")
+        inner = {key: options.pop(key) for key in keys if key in options}
+        user = ["-u", QuoteString(name)] if (name := options.pop("_sudo_user", "")) else []
+        command = StringCommand(ASKPASS, "-H", *user, make_unix_command(command, **inner))
         options.pop("_sudo_password", None)
     return SSHConnector.run_shell_command(connector, command, **options)

@@ -80,7 +80,7 @@ def _read(source: Any, fact: type[FactBase[T]], fresh: bool, arguments: dict[str
     # What could not be read while the run was prepared is no reason for an operation to fail.
     if result is UNKNOWN or (result is None and state.is_executing):
         began = time.monotonic()
-        result = source.get_fact(fact, **arguments)
+        result = source.get_fact(fact, **connection.arguments_of_reads() | arguments)
         remember(source.name, {key: result}, began)
     return result
 
@@ -91,7 +91,8 @@ def read_together(requests: Sequence[Request], seconds: int = 0) -> list[Any] | 
     + seconds: a limit for each fact
     """
     began = time.monotonic()
-    results = host.get_fact(Together, requests=requests, seconds=seconds)
+    as_root = connection.arguments_of_reads()
+    results = host.get_fact(Together, requests=requests, seconds=seconds, **as_root)
     pairs = zip(requests, results or [], strict=False)
     known = {_key(*request): result for request, result in pairs if result is not None}
     remember(host.name, known, began)

@@ -4,6 +4,7 @@ pyinfra's complete log goes to a file then. In a run that pyinfra itself has sta
 Screen, and pyinfra prints the log.
 """
 
+import re
 import shutil
 import sys
 import time
@@ -19,11 +20,15 @@ from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
 from operations.util import manual
+from pgha import tasks
 from pgha.errors import ClusterError
 from pgha.text import bullets, count, duration
 
 REDRAW_SECONDS, ERASE = 0.5, "\r\033[K"
 HEADING = "== "  # what the names of phases start with
+# In a user's own script, pyinfra puts this before the names of pgha's operations.
+PACKAGED = "pgha | "
+WAIT_FOR_ALL, OWN_STEPS = "Wait for all hosts", "own steps"
 LOG_SECONDS = 15  # between the lines of a long step, without a terminal
 
 
@@ -85,6 +90,10 @@ class Screen(BaseStateCallback):
     @override
     def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
         name, self._line.detail = operation_name(op_hash), ""
+        if name == WAIT_FOR_ALL:
+            return
+        if is_own_step(op_hash) and self._line.title != OWN_STEPS:
+            name = f"{HEADING}{OWN_STEPS}"
         if name.startswith(HEADING):
             self._has_phases = True
         elif self._has_phases:
@@ -155,7 +164,13 @@ def terminal() -> TextIO:
 def operation_name(identifier: str) -> str:
     """Return the name of an operation, also if it belongs to a script that includes deploy.py."""
     names = sorted(state.get_op_meta(identifier).names)
-    return ", ".join(name.rpartition("deploy.py | ")[2] for name in names)
+    return ", ".join(re.split(r"deploy\.py \| |pgha \| ", name)[-1] for name in names)
+
+
+def is_own_step(identifier: str) -> bool:
+    """Return whether an operation belongs to the user's own script, and not to pgha."""
+    names = state.get_op_meta(identifier).names
+    return bool(tasks.own_script) and not any(PACKAGED in name for name in names)
 
 
 def say(text: str) -> None:

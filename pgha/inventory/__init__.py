@@ -25,15 +25,18 @@ def build_hosts(inventory: Iterable[InventoryHost]) -> tuple[Host, ...]:
     return members
 
 
-def check_groups_of(host: InventoryHost) -> None:
-    """Refuse a host in none of the groups, most likely because a group is misspelled."""
+def is_in_cluster(host: InventoryHost) -> bool:
+    """Return whether a host is in one of the groups; raises ClusterError for a misspelled one."""
     if host.groups & set(GROUPS):
-        return
-    similar = [m for group in sorted(host.groups) for m in get_close_matches(group, GROUPS, n=1)]
-    raise ClusterError(
-        f"{host.name} is in none of the groups {', '.join(GROUPS)}",
-        f"Did you mean the group {similar[0]}?" if similar else "Move it to another inventory.",
-    )
+        return True
+    for group in sorted(host.groups):
+        for similar in get_close_matches(group.lower(), GROUPS, n=1, cutoff=0.7):
+            raise ClusterError(
+                f"{host.name} is in the group {group}, but in none of {', '.join(GROUPS)}",
+                f"Did you mean the group {similar}? If the host is no part of the cluster, give"
+                " its group a less similar name.",
+            )
+    return False
 
 
 def build_host(host: InventoryHost) -> Host:

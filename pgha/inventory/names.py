@@ -59,12 +59,17 @@ def refuse_misplaced(hosts: Sequence[InventoryHost], defaults: Mapping[str, Any]
                 )
 
 
-def check_data_names(task: Task, names: Iterable[str]) -> None:
-    """Refuse (ClusterError) what `--data` sets without an effect on a script."""
+def check_data_names(task: Task, names: Iterable[str], has_own_steps: bool = False) -> None:
+    """Refuse (ClusterError) what `--data` sets without an effect on a script.
+
+    + has_own_steps: those of the user may read other names. `check_settings` finds typing errors.
+    """
     own = task.options.split()
     usable = {*own, *KNOWN_NAMES - Options.model_fields.keys()}
     for name in names:
         if name in usable or name.startswith(CONNECTORS):
+            continue
+        if has_own_steps and name not in KNOWN_NAMES:
             continue
         similar = get_close_matches(name, own, n=1) or get_close_matches(name, usable, n=1)
         options = f"Its options are {', '.join(own)}." if own else "It has no options."

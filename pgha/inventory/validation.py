@@ -15,9 +15,9 @@ from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.inventory import (
     build_hosts,
-    check_groups_of,
     dedicated,
     is_host_address,
+    is_in_cluster,
     names,
     removal,
     zones,
@@ -44,9 +44,8 @@ def build_cluster(
 
     + defaults: finds settings of a component on hosts that do not have it
     """
-    inventory = removal.remaining(hosts)
+    inventory = [host for host in removal.remaining(hosts) if is_in_cluster(host)]
     for host in inventory:
-        check_groups_of(host)
         names.check_settings(set(host.data))
     members = build_hosts(inventory)
     if defaults:

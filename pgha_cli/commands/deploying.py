@@ -8,7 +8,16 @@ from typing import Any
 
 import click
 
-from pgha_cli.command_line import EXCLUDE, backup_options, command, excluding, host, options, run
+from pgha_cli.command_line import (
+    EXCLUDE,
+    ONLY_CLUSTER,
+    backup_options,
+    command,
+    excluding,
+    host,
+    options,
+    run,
+)
 
 HEADING = "Deploy"
 
@@ -23,7 +32,8 @@ HEADING = "Deploy"
 def new(folder: Path, **given: str | None) -> None:
     """Create a folder with the inventory and settings of a cluster.
 
-    It asks for what no option gives. The last part of the path is the cluster's name.
+    It asks for what no option gives. The last part of the path is the cluster's name. The folder is
+    a project of pyinfra. In an existing one, this adds what is missing, and overwrites nothing.
 
     \b
         pgha new shop
@@ -90,12 +100,14 @@ def plan(
 @command(HEADING)
 @_add_deploy_options
 @click.option("-y", "--yes", is_flag=True, help="Do not ask, even if sessions end.")
+@ONLY_CLUSTER
 def deploy(
     limit: Sequence[str], exclude: Sequence[str], settings: Sequence[str], yes: bool, **data: Any
 ) -> None:
     """Make the hosts match the inventory and the settings.
 
-    It changes only what differs, and asks before sessions end or data is deleted.
+    It changes only what differs, and asks before sessions end or data is deleted. Your own steps in
+    the folder's deploy.py run, too.
 
     \b
         pgha deploy

@@ -119,7 +119,8 @@ def adopt(
 
 def _adopt_and_deploy(confirm: str | None) -> None:
     """A deploy reads the hosts before it starts, so it needs a run of its own."""
-    deploy = [sys.executable, str(Path(__file__).parents[1]), "deploy", "-yc", str(inventory())]
+    words = ["deploy", "--only-cluster", "-yc", str(inventory())]
+    deploy = [sys.executable, str(Path(__file__).parents[1]), *words]
     try:
         run("adopt", {"confirm": confirm})
     except SystemExit as end:

@@ -135,7 +135,7 @@ def restore(
 def _deploy_empty(target: str, as_of: str | None) -> None:
     """Deploy the cluster that a restore replaces. A process can run only one script."""
     parse_target(target)  # a typo must not cost a deploy
-    words = ["deploy", "-y", "--bootstrap=empty", "-c", str(inventory())]
+    words = ["deploy", "-y", "--only-cluster", "--bootstrap=empty", "-c", str(inventory())]
     if as_of:
         parse_moment(as_of, time())
         words.append(f"--set=as_of={as_of}")

@@ -310,7 +310,8 @@ _SITUATIONS = {
 def _get_fact(host, fact, _read=_Host.get_fact, **arguments):
     """Read facts one by one, so that each finds its output."""
     if fact is _Together:
-        return [host.get_fact(each, **given) for each, given in arguments["requests"]]
+        usual = {name: value for name, value in arguments.items() if name.startswith("_")}
+        return [host.get_fact(each, **usual | given) for each, given in arguments["requests"]]
     return _read(host, fact, **arguments)
 
 

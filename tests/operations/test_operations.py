@@ -56,6 +56,7 @@ WITHOUT_CASES = {
     "record.save",
     "record.save_objects",
     "run.barrier",
+    "packaged.wait_for_all",  # tests/pyinfra_pgha/test_project.py
     "secrets.create_file",
     "secrets.create_file_of_second_site",
     "secrets.write_client_certificate",

@@ -12,6 +12,7 @@ from pyinfra.api import Config, Inventory, State, StringCommand, connectors, uti
 from pyinfra.api.arguments import all_global_arguments
 from pyinfra.api.exceptions import ConnectError, DeployError
 from pyinfra.connectors.ssh import SSHConnector
+from pyinfra.connectors.sshuserclient.config import SSHConfig
 from pyinfra.context import ctx_inventory, ctx_state
 
 from operations.util import patches
@@ -103,8 +104,8 @@ def test_the_settings_of_groups_are_merged_once(state: State) -> None:
     assert merged is hosts.get_groups_data(["all", "postgres"])
 
 
-def test_an_added_host_has_the_login_of_the_first_one(state: State) -> None:
-    patches.add_host("db2", "192.0.2.2")
+def test_an_added_host_has_the_login_of_its_model(state: State) -> None:
+    patches.add_host("db2", "192.0.2.2", state.inventory.get_host("db1"))
     added = state.inventory.get_host("db2")
     assert (added.data.ssh_user, added.data.ssh_hostname) == ("admin", "192.0.2.2")
     assert state.ops[added] == {}
@@ -122,7 +123,19 @@ def test_sudo_gets_the_password_from_stdin(state: State, monkeypatch: pytest.Mon
         return command.get_raw_value(), options
 
     monkeypatch.setattr(SSHConnector, "run_shell_command", sent)
-    patches.use_sudo_password("s3cret")
+    patches.use_sudo_password("s3cret", ["db1"])
     connector: Any = state.inventory.get_host("db1").connector
     command, options = connector.run_shell_command(StringCommand("cat"), _sudo=True, _stdin="a")
     assert (command, options) == (f"{patches.ASKPASS} -H sh -c cat", {"_stdin": ["s3cret", "a"]})
+    command, _ = connector.run_shell_command(StringCommand("id"), _sudo=True, _sudo_user="www")
+    assert command == f"{patches.ASKPASS} -H -u www sh -c id", "an own step does not become root"
+
+
+def test_a_function_corrects_the_configuration_of_ssh(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(SSHConfig, "lookup", SSHConfig.lookup)
+    patches.correct_ssh_configuration(lambda name, values: values.update(user=name))
+    assert SSHConfig.from_text("Port 7").lookup("db") == {
+        "hostname": "db",
+        "port": "7",
+        "user": "db",
+    }

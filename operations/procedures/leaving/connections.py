@@ -32,8 +32,9 @@ def choose() -> None:
             "Leave these options out: all other hosts have to forget it.",
         )
     leaving().extend(_find())
+    model = inventory.get_host(run.cluster().hosts[0].name)
     for absent in (each for each in leaving() if each.name not in inventory.hosts):
-        patches.add_host(absent.name, absent.address)
+        patches.add_host(absent.name, absent.address, model)
     state.limit_hosts = [each for each in inventory if _takes_part(each)]
 
 
@@ -57,6 +58,11 @@ def _find() -> list[Host]:
 
 def _find_one(name: str, members: list[ListedHost]) -> Host:
     if listed := inventory.get_host(name, None):
+        if {*GROUPS}.isdisjoint(listed.groups) and all(each.name != name for each in members):
+            raise ClusterError(
+                f"cannot remove {name}: it is no host of the cluster",
+                "Delete its line from the inventory. pgha changes nothing on such a host.",
+            )
         known = build_host(InventoryHost(name, frozenset(listed.groups), listed.data.dict()))
     else:
         names = name, f"{run.cluster().general.name}-{name}"
@@ -76,5 +82,5 @@ def _takes_part(candidate: Connection) -> bool:
     cluster = run.cluster()
     if any(each.name == candidate.name for each in cluster.hosts):
         return True
-    address = next(each.address for each in leaving() if each.name == candidate.name)
-    return all(each.address != address for each in cluster.hosts)
+    addresses = {each.address for each in cluster.hosts}
+    return any(each.name == candidate.name and each.address not in addresses for each in leaving())

@@ -116,20 +116,15 @@ INVALID: dict[str, tuple[dict[str, Any], Sequence[str], str]] = {
         ["the ssh_port of node2 cannot be True"],
         "1 to 65535",
     ),
-    "host_in_no_known_group": (
-        {"groups": {"web": ["other", "inventory"]}},
-        ["web is in none of the groups etcd, postgres, haproxy, pgbackrest"],
-        "Move it to another inventory.",
-    ),
     "misspelled_group": (
         {"groups": {"node4": ["postgre", "docker"]}},
-        ["node4 is in none of the groups"],
+        ["node4 is in the group postgre, but in none of etcd, postgres"],
         "Did you mean the group postgres?",
     ),
-    "host_in_no_known_group_with_settings": (
-        {"groups": {"laptop": ["office"]}, "data": {"laptop": {"patroni_tll": 1}}},
-        ["laptop is in none of the groups"],
-        "another inventory",
+    "group_in_upper_case": (
+        {"groups": {"node4": ["ETCD"]}},
+        ["node4 is in the group ETCD"],
+        "Did you mean the group etcd?",
     ),
     "different_values": (
         {"data": {"node2": {"patroni_ttl": 40}}},
@@ -275,3 +270,9 @@ def test_what_needs_postgresql_17_is_refused_with_that_reason(settings: dict[str
     cluster_with(postgresql_version=17, **settings)
     with pytest.raises(ClusterError, match="needs PostgreSQL 17 or newer"):
         cluster_with(postgresql_version=16, **settings)
+
+
+@pytest.mark.parametrize("group", ["web", "hosts", "workers", "backend", "staging", "prometheus"])
+def test_a_host_of_another_group_is_left_out_with_its_data(group: str) -> None:
+    other = InventoryHost("web 1", frozenset({group}), {"haproxy_mode": "http", "address": "x"})
+    assert build_cluster([other, *five_hosts()], DEFAULTS) == cluster_with()

@@ -1,0 +1,124 @@
+"""deploy.py as one step of a user's own script, which may have other steps and other hosts."""
+
+from collections.abc import Callable
+from functools import cache
+from pathlib import Path
+from types import CodeType
+from typing import Any
+
+import click
+from pyinfra import host, inventory, state
+from pyinfra.api import Host, State
+from pyinfra.api.exceptions import DeployError
+from pyinfra.api.state import BaseStateCallback
+from typing_extensions import override
+
+from operations import operation, preview, run, status
+from operations.util import connection, reading, screen
+from operations.util.run_state import once, per_run
+
+CALL_HINT = (
+    "\n    HINT: Call it once, for all hosts, outside of conditions and loops."
+    " It changes only the hosts of the cluster."
+)
+
+_calls = per_run(dict[Host, str])
+"""By host, the first operation of its call. Hosts that call from the same line have the same."""
+
+
+def deploy_cluster() -> None:
+    """Run deploy.py for a host of the cluster. Any other host waits for its end."""
+    if host in _calls():
+        raise DeployError(f"deploy_cluster() was called twice for {host.name}{CALL_HINT}")
+    wait_for_all()
+    _calls()[inventory.get_host(host.name)] = host.op_hash_order[-1]
+    if host.name in run.other_hosts():
+        _report_without_cluster()
+    else:
+        exec(_deploy_script(), {"__file__": run.DEPLOY})  # noqa: S102  # as pyinfra runs a script
+    wait_for_all()
+
+
+@cache
+def _deploy_script() -> CodeType:
+    """Return deploy.py. pyinfra's `local.include` would drop the arguments of the call."""
+    return compile(Path(run.DEPLOY).read_bytes(), run.DEPLOY, "exec")
+
+
+@operation(screen.WAIT_FOR_ALL)
+def wait_for_all() -> None:
+    """Separate pgha's operations from the user's, on all hosts. See `run.barrier`."""
+    connection.keep_alive()
+    steps = (each.operation_meta for ops in state.ops.values() for each in ops.values())
+    if any(step.is_complete() and step.did_change() for step in steps):
+        reading.forget()  # it was read before those steps ran
+    host.noop("all hosts are ready")
+
+
+@once
+def _report_without_cluster() -> None:
+    """End a run that has only other hosts with its changes, as deploy.py would."""
+    if run.active_hosts():
+        return
+    if run.is_preview():
+        preview.report()
+    else:
+        run.report_at_end(status.changes_text)
+
+
+# --- failures ---------------------------------------------------------------------------------
+
+
+def begin() -> None:
+    """Guard a run of a user's script. Its own configuration is complete by now."""
+    state.add_callback_handler(_Guard())
+    if run.is_preview():
+        # The plan is printed after pyinfra has disconnected, also with -y.
+        state.check_for_changes |= run.task().name != "drift"
+        run.report_at_end(_check_preview)
+    if run.task().is_partial:
+        state.config.FAIL_PERCENT = 100
+    else:
+        state.should_raise_failed_hosts = _stopping(state.config.FAIL_PERCENT)
+        state.config.FAIL_PERCENT = 0
+
+
+def _stopping(percent: int | None) -> Callable[[State], bool]:
+    """Return whether failed hosts end the run. Other hosts follow the user's FAIL_PERCENT.
+
+    Any failure in the cluster does: continuing with the other members could lose the quorum.
+    """
+    ask = state.should_raise_failed_hosts  # pyinfra's question in a run without -y
+
+    def stops(current: State) -> bool:
+        failed = {each.name for each in current.failed_hosts}
+        share = 100 * len(failed) / len(current.activated_hosts | current.failed_hosts)
+        if failed <= run.other_hosts() and (percent is None or share <= percent):
+            return False
+        return ask(current) if ask else True
+
+    return stops
+
+
+class _Guard(BaseStateCallback):
+    @override
+    def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
+        if problem := _missing_call():
+            raise DeployError(problem)
+
+
+def _check_preview() -> str:
+    """Refuse instead of the other results, since a preview starts no operation."""
+    if run.has_completed() and (problem := _missing_call()):
+        raise click.ClickException(problem)
+    return ""
+
+
+def _missing_call() -> str:
+    """Return an error unless all hosts share one call: only then do they wait for each other."""
+    calls = {each.name: _calls().get(each) for each in inventory.get_active_hosts()}
+    if missing := sorted(name for name, call in calls.items() if call is None):
+        return f"deploy_cluster() was not called for {', '.join(missing)}{CALL_HINT}"
+    if len({*calls.values()}) > 1:
+        return f"deploy_cluster() was called from several places{CALL_HINT}"
+    return ""

@@ -1,0 +1,52 @@
+"""pgha as a packaged deploy, for your own project of pyinfra. docs/pyinfra.md has an example.
+
+config.py needs the line `import pyinfra_pgha.configure`.
+"""
+
+from pyinfra.api import deploy
+from pyinfra.api.exceptions import DeployError
+
+from pyinfra_pgha import project
+
+__all__ = ["ca_certificate", "connection_url", "deploy_cluster"]
+
+
+@deploy("pgha")
+def deploy_cluster() -> None:
+    """Make the hosts of the cluster match the inventory and the settings.
+
+    Call it once, for all hosts. It changes nothing on those in none of pgha's groups: they wait.
+    """
+    project.require_configuration()
+    if not project.deploys_cluster():
+        raise DeployError(
+            "could not find the call of deploy_cluster() before this run began\n"
+            "    HINT: Call it by that name in the script, or in a file of this project that the"
+            " script imports or includes by its plain name."
+        )
+    from operations import packaged
+
+    packaged.deploy_cluster()
+
+
+def connection_url(
+    role: str, database: str = "", *, ca_file: str = "", pooled: bool = False
+) -> str:
+    """Return the URL with which a role writes to the cluster. No output shows its password.
+
+    + database: by default, the first one that the role owns, or else the first of the settings
+    + ca_file: the client's file with `ca_certificate()`; by default, ~/.postgresql/root.crt
+    + pooled: connect through PgBouncer
+    """
+    project.load()
+    from operations import clients
+
+    return clients.connection_url(role, database, ca_file, pooled)
+
+
+def ca_certificate() -> str:
+    """Return the certificates with which a client verifies the cluster, as PEM."""
+    project.load()
+    from operations import clients
+
+    return clients.ca_certificate()

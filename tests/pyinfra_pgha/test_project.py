@@ -1,0 +1,293 @@
+"""A user's own project, with stock pyinfra and with `pgha`, on the simulated cluster."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from pgha.secrets import store
+from pyinfra_pgha.scripts import CONFIG_LINE
+from tests.support import command_line
+from tests.support.clusters import ROOT, SECRETS
+from tests.support.home import Home
+from tests.support.scripts import ENVIRONMENT, EVERYTHING_SHOWN, Run
+
+pytestmark = pytest.mark.slow
+HEAD = """\
+from io import StringIO
+from pyinfra import host, local
+from pyinfra.operations import files, python, server
+from pyinfra_pgha import ca_certificate, connection_url, deploy_cluster
+"""
+CALL = "deploy_cluster()\n"
+APP = """\
+if "web" in host.groups:
+    url = connection_url("app", ca_file="/srv/my app/ca.crt")
+    files.template(name="Configure the app", src="templates/env.j2", dest="env", url=url)
+    files.put(name="Trust the CA", src=StringIO(ca_certificate()), dest="ca.crt")
+"""
+PASSWORD = SECRETS.role("app")
+
+
+class Project:
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.write("inventory.py", (ROOT / "tests/inventories/project.py").read_text())
+        self.write("config.py", CONFIG_LINE)
+        self.write("templates/env.j2", "DATABASE_URL={{ url }}\n")
+        store.create(SECRETS, path / "secrets.yml")
+
+    def write(self, name: str, text: str) -> None:
+        (self.path / name).parent.mkdir(exist_ok=True)
+        (self.path / name).write_text(text)
+
+    def environment(self, web: str = "@local", **state: object) -> dict[str, str]:
+        own = {"PGHA_SIMULATION": json.dumps(state), "PGHA_WEB": web}
+        return os.environ | ENVIRONMENT | own | {"XDG_STATE_HOME": str(self.path / "state")}
+
+    def pyinfra(self, steps: str, *arguments: str, **state) -> Run:
+        self.write("deploy.py", HEAD + steps)
+        words = ("inventory.py", "deploy.py", *(arguments or ["-y"]))
+        return Run(*command_line.run(words, self.environment(**state), "pyinfra", self.path))
+
+    def pgha(self, steps: str, *words: str, **state) -> Run:
+        self.write("deploy.py", HEAD + steps)
+        return Run(*command_line.run(words, self.environment(**state), "pgha", self.path))
+
+    def commands(self) -> list[dict[str, str]]:
+        file = self.path / "commands"
+        return [json.loads(line) for line in file.read_text().splitlines()] if file.exists() else []
+
+
+@pytest.fixture
+def project(tmp_path: Path) -> Project:
+    return Project(tmp_path)
+
+
+def assert_refused(run: Run, text: str) -> None:
+    assert run.code == 1
+    assert text in run.stderr
+    assert "Traceback" not in run.output
+    assert "Success" not in run.output
+
+
+def test_the_call_runs_the_operations_of_our_own_deploy_py(project):
+    packaged = project.pyinfra(CALL, "-y", "--json")
+    words = ("inventory.py", f"{ROOT}/deploy.py", f"--config={ROOT}/config.py", "-y", "--json")
+    ours = Run(*command_line.run(words, project.environment(), "pyinfra", project.path))
+    assert len(ours.steps) > 20
+    assert [step.removeprefix("pgha | ") for step in packaged.steps] == ours.steps
+
+
+def test_own_steps_keep_their_order_on_all_hosts_and_do_not_become_root(project):
+    steps = f"""
+if "web" in host.groups:
+    server.shell(name="First", commands="true")
+    server.shell(name="Second", commands="true")
+{CALL}
+if "web" in host.groups:
+    server.shell(name="After", commands="true")
+else:
+    python.call(name="Nested", function=lambda: server.shell(name="In", commands="own step"))
+"""
+    run = project.pyinfra(steps, "-y", "--json")
+    assert run.names[:3] == ["First", "Second", "pgha | Wait for all hosts"]
+    assert run.names[-4:] == ["pgha | Wait for all hosts", "After", "Nested", "In"]
+    own = [each for each in project.commands() if each["command"] == "own step"]
+    assert len({each["host"] for each in own}) == 5
+    assert {(each["sudo"], each["shell_executable"]) for each in own} == {(False, "sh")}
+
+
+def test_the_configuration_of_own_steps_does_not_reach_pgha(project):
+    settings = "config.SUDO, config.SUDO_USER, config.SHELL = True, 'www', 'bash'"
+    project.write("config.py", f"from pyinfra import config\n{CONFIG_LINE}\n{settings}")
+    run = project.pgha(f"{CALL}server.shell('own step')", "deploy", "-y", "--exclude=web")
+    assert run.code == 0, run.output
+    for each in project.commands():
+        is_own = each["command"] == "own step"
+        assert (each["sudo_user"] == "www") == (each["shell_executable"] == "bash") == is_own
+        assert each["sudo"] or "os-release" in each["command"]
+
+
+def test_another_host_gets_the_url_and_the_ca_but_no_output_has_the_password(project):
+    project.write("env", "DATABASE_URL=postgresql://app:the-older-one@10.0.0.31/app\n")
+    failing = "    server.shell(f'echo {url}; echo {url.split(\"@\")[0][17:]} >&2; false')\n"
+    run = project.pyinfra(CALL + APP + failing, "-y", *EVERYTHING_SHOWN)
+    assert (project.path / "env").read_text() == (
+        f"DATABASE_URL=postgresql://app:{PASSWORD}@10.0.0.31:5000/app"
+        "?sslmode=verify-full&sslrootcert=/srv/my%20app/ca.crt\n"
+    )
+    assert (project.path / "ca.crt").read_text() == SECRETS.ca.certificate
+    assert "+ DATABASE_URL=postgresql://app:*MASKED*@" in run.stderr
+    again = project.pgha(CALL + APP + failing, "deploy", "-y")
+    assert "*MASKED*" in again.stderr
+    logs = [path.read_text() for path in project.path.glob("state/pgha/*/*.log")]
+    for output in (run.output, again.output, *logs):
+        assert PASSWORD not in output
+        assert "the-older-one" not in output
+
+
+def test_the_first_run_gives_the_password_that_it_saves(project):
+    (project.path / "secrets.yml").unlink()
+    assert_refused(project.pyinfra(CALL + APP, "-y", "--limit=web"), "there is no secrets.yml")
+    inventory = (project.path / "inventory.py").read_text()
+    project.write("inventory.py", inventory.replace("running as _running", "fake as _running"))
+    assert project.pyinfra(CALL + APP).code == 0
+    password = yaml.safe_load((project.path / "secrets.yml").read_text())["roles"]["app"]
+    assert f":{password}@" in (project.path / "env").read_text()
+
+
+def test_plan_deploy_and_drift_include_own_steps(project):
+    steps = f"{CALL}{APP}    server.shell(name='Restart', commands='true', _if=lambda: False)"
+    for words in (["plan"], ["plan", "--limit=web"], ["drift"]):
+        run = project.pgha(steps, *words)
+        assert "Configure the app" in run.stdout, run.output
+        assert "Restart  " not in run.stdout
+        assert not (project.path / "env").exists()
+    assert run.code == 3
+    assert "Configure the app" in project.pyinfra(steps, "--dry", "-y").stdout
+    run = project.pgha(steps, "deploy", "--limit=web")
+    assert (
+        run.stdout
+        == "\nThis deploy changed\n  Configure the app  @local\n  Trust the CA       @local\n"
+    )
+    assert "own steps" in run.stderr
+    assert "@local" not in project.pgha(steps, "drift").stdout
+
+
+def test_options_of_pyinfra_select_hosts_and_phases(project):
+    options = ("--limit=haproxy", "--data=phases=firewall", "--data=release=7")
+    run = project.pyinfra(CALL, "-y", "--json", *options)
+    assert run.steps
+    assert all(step.endswith(": haproxy") and "irewall" in step for step in run.steps)
+    assert_refused(project.pyinfra(CALL, "-y", "--data=phase=etcd"), "Did you mean phases?")
+    assert_refused(project.pyinfra(CALL, "-y", "--limit=wbe"), "matches no host")
+
+
+def test_an_unfinished_procedure_refuses_own_steps_too(project):
+    run = project.pyinfra(APP + CALL, upgrade={"node1": "waiting"})
+    assert_refused(run, "cannot run `deploy.py`")
+    assert "day2/" not in run.stderr, "this user has no such file"
+    assert not (project.path / "env").exists()
+
+
+@pytest.mark.parametrize(
+    ("steps", "problem"),
+    [
+        (f"if 'postgres' in host.groups:\n    {CALL}", "was not called for @fake/haproxy"),
+        (f"if 'web' in host.groups:\n    {CALL}else:\n    {CALL}", "from several places"),
+        (CALL + CALL, "was called twice"),
+    ],
+)
+@pytest.mark.parametrize("option", ["-y", "--dry"])
+def test_all_hosts_must_share_one_call(project, steps, problem, option):
+    run = project.pyinfra(steps, option)
+    assert_refused(run, problem)
+    assert "A deploy would change" not in run.stdout
+
+
+def test_a_failure_in_the_cluster_ends_the_run_but_one_on_another_host_does_not(project):
+    def failing_on(name):
+        return f"if host.name == '{name}':\n    python.call(lambda: 1 / 0)\n{CALL}"
+
+    on_member, on_web = (project.pyinfra(failing_on(name)) for name in ("@fake/node1", "@local"))
+    assert (on_member.code, on_web.code) == (1, 1)
+    assert "== packages ==" not in on_member.stderr
+    assert "This deploy made" in on_web.stdout
+
+
+def test_only_a_deploy_notices_that_another_host_is_down(project):
+    state = {"web": "@fake/node5", "down": ["node5"]}
+    for words in (["status"], ["switchover", "-y"], ["deploy", "-y", "--only-cluster"]):
+        run = project.pgha(CALL + APP, *words, **state)
+        assert (run.code, "@fake/node5" in run.output) == (0, False), run.output
+    run = project.pgha(CALL + APP, "deploy", "-y", **state)
+    assert (run.code, "@fake/node5 is down" in run.stderr) == (1, True)
+    assert "This deploy made" in run.stdout
+
+
+@pytest.mark.parametrize(
+    "words", [["deploy", "-y"], ["check"], ["rotate", "passwords", "-y"], ["remove", "@fake/web"]]
+)
+def test_pgha_runs_no_command_on_another_host(project, words):
+    run = project.pgha(CALL, *words, web="@fake/web")
+    assert (run.code, "no host of the cluster" in run.stderr) in ((0, False), (1, True)), run.output
+    assert "@fake/web" not in {each["host"] for each in project.commands()}
+
+
+def test_a_run_without_the_line_in_config_py_prints_it(project):
+    (project.path / "config.py").unlink()
+    for run in (
+        project.pyinfra(APP + CALL),
+        project.pgha(CALL, "deploy"),
+        project.pgha(CALL, "drift"),
+    ):
+        assert_refused(run, f"\n    {CONFIG_LINE}\n")
+    assert_refused(project.pyinfra(f"local.include('{ROOT}/deploy.py')"), "Call deploy_cluster()")
+
+
+def test_pgha_leaves_out_a_script_that_does_not_call_it(project):
+    run = project.pgha(f"open('ran', 'w')\n# {CALL}", "deploy", "-y")
+    assert (run.code, "so it is left out" in run.stderr) == (0, True)
+    assert not (project.path / "ran").exists()
+
+
+def test_an_own_package_with_one_of_our_names_matters_only_beside_pgha(project):
+    """A process of its own, which has imported none of our modules."""
+
+    def pyinfra(steps):
+        project.write("deploy.py", HEAD + steps)
+        words = [str(Path(sys.executable).with_name("pyinfra")), "@local", "deploy.py", "-y"]
+        done = subprocess.run(words, cwd=project.path, capture_output=True, text=True)
+        return Run(done.returncode, done.stdout, done.stderr)
+
+    project.write("operations/nginx.py", "print('our nginx')")
+    project.write("operations/__init__.py", "")
+    assert pyinfra("from operations import nginx").stdout == "our nginx\n"
+    assert_refused(pyinfra(CALL), "this project has a module named operations")
+
+
+# --- pgha new ---------------------------------------------------------------------------------
+
+
+def contents(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+def test_a_new_folder_is_such_a_project(project, tmp_path_factory):
+    home = Home(tmp_path_factory.mktemp("home"))
+    assert home.pgha("new", "shop").returncode == 0
+    for name in ("config.py", "deploy.py"):
+        shutil.copy(home.path / "shop" / name, project.path)
+    words = ("inventory.py", "deploy.py", "-y")
+    run = Run(*command_line.run(words, project.environment(), "pyinfra", project.path))
+    assert "This deploy made" in run.stdout
+
+
+def test_the_folder_of_an_earlier_release_gets_only_the_two_scripts(tmp_path):
+    folder = tmp_path / "Shop 1"
+    folder.mkdir()
+    (folder / "inventory.py").write_text("postgres = etcd = haproxy = pgbackrest = ['10.0.0.1']")
+    for name in ("secrets.yml", ".gitignore"):
+        (folder / name).write_text("secrets.yml")
+    before = contents(folder)
+    assert Home(tmp_path).pgha("new", "Shop 1").returncode == 0
+    assert contents(folder).items() >= before.items()
+    assert contents(folder).keys() - before.keys() == {folder / "config.py", folder / "deploy.py"}
+
+
+def test_an_existing_project_keeps_its_files_and_gets_the_lines_for_them(tmp_path):
+    folder = tmp_path / "My_Infra"
+    (folder / "group_data").mkdir(parents=True)
+    for name in ("inventory.py", "group_data/all.py", "deploy.py", "config.py", ".gitignore"):
+        (folder / name).write_text("# postgres = []\n")
+    before = contents(folder)
+    output = Home(tmp_path).pgha("new", "My_Infra", "--database=10.1.0.1").stdout
+    assert contents(folder) == before
+    for line in ("postgres = _nodes", 'cluster_name = "my-infra"', CALL, CONFIG_LINE, "secrets*"):
+        assert f"\n    {line}" in output
