@@ -2,7 +2,6 @@
 
 import os
 import re
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,25 +10,8 @@ import pytest
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import ACCIDENT, EXAMPLES, printed, run
-from tests.testbed.hosts import SUBNETS, known_hosts, ssh_key
-from tests.testbed.system import system_of
-
-NETWORK = f"{SUBNETS[bed.NAME]}."
-
-
-@pytest.fixture(scope="module")
-def wheel(tmp_path_factory: pytest.TempPathFactory) -> str:
-    """The package as a file."""
-    folder = tmp_path_factory.mktemp("dist")
-    run(f"{sys.executable} -m pip wheel -q --no-deps -w {folder} .")
-    (file,) = folder.glob("pgha-*.whl")
-    return str(file)
-
-
-def install(source: str, folder: Path) -> None:
-    """Install the package, and let this test find its command first."""
-    run(f"{sys.executable} -m venv {folder} && {folder}/bin/pip install -q '{source}'")
-    os.environ["PATH"] = f"{folder}/bin:{os.environ['PATH']}"
+from tests.e2e.support.installing import NETWORK, adapt, build_wheel, install
+from tests.testbed.hosts import known_hosts
 
 
 @pytest.fixture(scope="module")
@@ -41,13 +23,13 @@ def bare_hosts() -> None:
 
 
 @pytest.fixture(scope="module")
-def shop(bare_hosts: None, wheel: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+def shop(bare_hosts: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """The folder of a deployed cluster, whose hosts have public and private addresses."""
     home = tmp_path_factory.mktemp("home")
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PATH", os.environ["PATH"])  # `install` changes it
         patch.setenv("HOME", str(home))
-        install(wheel, home / "wheel")
+        install(build_wheel(home / "dist"), home / "wheel")
         run(printed("quick-start", "pgha new"), home)
         folder = home / "shop"
         _adapt(folder)
@@ -57,22 +39,14 @@ def shop(bare_hosts: None, wheel: str, tmp_path_factory: pytest.TempPathFactory)
 
 
 def _adapt(folder: Path) -> None:
-    """Replace what a user replaces: the addresses, the login, and the source of packages."""
-    keys = folder / "known_hosts"
+    """Give each host a public and a private address."""
+    keys, inventory = folder / "known_hosts", folder / "inventory.py"
     keys.write_text(known_hosts(bed.NAME).read_text().replace(NETWORK, f"{NETWORK}1"))
-    login = {"ssh_key": ssh_key(bed.NAME), "ssh_known_hosts_file": keys}
-    options = "".join(f', "{name}": "{value}"' for name, value in login.items())
-    inventory, settings = folder / "inventory.py", folder / "group_data" / "all.py"
     addresses = '"ssh_hostname": "{0}1{1}", "address": "{0}{1}"'.format(NETWORK, r"\1")
-    text = re.sub(r'"ssh_hostname": "192.0.2.(\d+)"', addresses, inventory.read_text())
-    inventory.write_text(text.replace('"deploy"', f'"deploy"{options}'))
-    text = settings.read_text().replace("10.0.0.0/8", f"{NETWORK}0/24")
-    system = system_of(bed.NAME)
-    settings.write_text(
-        f"{text}\npostgresql_version = {system.postgresql_version}\n"
-        f"packages_source = '{system.packages_source}'\n"
-        f"packages_pgdg_apt_url = '{system.pgdg_apt_url}'\n"
+    inventory.write_text(
+        re.sub(r'"ssh_hostname": "192.0.2.(\d+)"', addresses, inventory.read_text())
     )
+    adapt(folder, keys)
 
 
 def test_the_checks_pass(shop: Path) -> None:
