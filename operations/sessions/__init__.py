@@ -45,13 +45,13 @@ def enter(path: Path, task: str, confirms: bool) -> Cluster:
     from pyinfra_cli.inventory import make_inventory_from_files
 
     os.environ["PYINFRA_PROGRESS"] = "off"
-    # `pgha` reports an interruption itself, so gevent must print no traceback.
-    gevent.get_hub().NOT_ERROR += (KeyboardInterrupt,)
     state, config, screen = State(), Config(), Screen(sys.stderr, confirms)
     state.cwd = str(path.parent)
     ctx_state.set(state)
     ctx_config.set(config)
     connection.configure(config)
+    # `pgha` reports an interruption itself, so gevent must print no traceback.
+    gevent.get_hub().NOT_ERROR += (KeyboardInterrupt,)
     run.start({"inventory": str(path), "task": task})
     ctx_inventory.set(make_inventory_from_files(str(path), cwd=state.cwd))
     state.init(ctx_inventory.get(), config)
@@ -106,8 +106,6 @@ def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> s
             status, reasons[host.name] = _try(host.name, script, processes)
         return host.name, status
 
-    for host in candidates:
-        _ssh(host.name, "true")  # asks for a passphrase, or refuses the host, before any login
     attempts = [gevent.spawn(attempt, host) for host in candidates]
     for done in gevent.iwait(attempts):
         name, status = done.get()

@@ -19,6 +19,8 @@ from pyinfra.connectors.sshuserclient.config import SSHConfig
 from pyinfra.connectors.util import make_unix_command
 from pyinfra.context import ctx_inventory, ctx_state
 
+from pgha.errors import ClusterError
+
 # The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
 # sudo-rs adds text to the prompt, so it gets a script that ignores its argument.
 ASKPASS = (
@@ -44,7 +46,7 @@ def after_inventory(action: Callable[[], object]) -> None:
 
 def hide_tracebacks() -> None:
     """pyinfra prints a refusal in one line. gevent would print a traceback for every host first."""
-    Hub.NOT_ERROR = (*Hub.NOT_ERROR, PyinfraError)
+    Hub.NOT_ERROR = (*Hub.NOT_ERROR, PyinfraError, ClusterError)
 
 
 def report_closed_connections() -> None:

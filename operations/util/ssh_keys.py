@@ -53,16 +53,21 @@ def load(path: Path) -> PKey:
 @cache
 def unlock(path: Path, given: str) -> tuple[PKey, str]:
     """Return an encrypted key and its passphrase. If none is given, the user is asked once."""
-    passphrase = given
-    if not passphrase and (os.isatty(0) or os.isatty(2)):
-        screen.clear()
-        passphrase = getpass(f"passphrase of {path}: ")
+    passphrase = given or _ask(path)
     if not passphrase:
         raise ClusterError(f"the SSH key {path} needs a passphrase", HINT)
     try:
         return load_key_with_certificate(str(path), passphrase), passphrase
     except PyinfraError:
         raise ClusterError(f"the passphrase of the SSH key {path} is wrong", HINT) from None
+
+
+@cache
+def _ask(path: Path) -> str:
+    if not (os.isatty(0) or os.isatty(2)):
+        return ""
+    screen.clear()
+    return getpass(f"passphrase of {path}: ")
 
 
 def add_certificate(key: PKey, candidates: list[Path]) -> None:
