@@ -12,7 +12,9 @@ Groups = list[dict[str, Any]]
 
 
 def text(groups: Groups) -> str:
-    rules = yaml.safe_dump({"groups": groups}, sort_keys=False, width=100)
+    # With Prometheus's default of one minute, alerts would fire late, and in another order.
+    timed = [{"name": each["name"], "interval": "15s", "rules": each["rules"]} for each in groups]
+    rules = yaml.safe_dump({"groups": timed}, sort_keys=False, width=100)
     return f"# Managed by pgha: the next deploy overwrites manual changes.\n{rules}"
 
 

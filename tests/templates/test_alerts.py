@@ -99,6 +99,41 @@ def test_a_disk_that_the_exporter_does_not_measure(mountpoint, of, early, late, 
     assert run(tmp_path, {**QUIET, **disk}, {"5d": [], "9d": early, "9d20h": late}) == ""
 
 
+@pytest.mark.parametrize("seconds", [15, 61])  # Prometheus's default is about a minute
+@pytest.mark.parametrize(
+    ("gate", "hangs", "alerts"),
+    [
+        ("0+60x99", "_", []),
+        ("0+60x99", "1x99", ["MemberHangs"]),
+        ("0+60x4 240x99", "1x99", ["GateDown"]),
+        ("0+60x4 stale", "_", ["GateDown"]),
+    ],
+)
+def test_the_alerts_of_the_gate_work_at_any_interval(seconds, gate, hangs, alerts, tmp_path):
+    (tmp_path / "rules.yml").write_text(RULES)
+    host = 'cluster="pgha", host="node1", instance="a"'
+    series = {
+        f'up{{{host}, job="node"}}': "1x99",
+        f'up{{{host}, job="patroni"}}': "1x99",
+        f"patroni_primary{{{host}}}": "1x99",
+        f"pgha_gate_timestamp_seconds{{{host}}}": gate,
+        f'pgha_member_hangs{{{host}, member="node1"}}': hangs,
+    }
+    check = {
+        "expr": 'group by (alertname) (max_over_time(ALERTS{alertstate="firing"}[5m]))',
+        "eval_time": "14m",
+        "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1} for name in alerts],
+    }
+    test = {
+        "interval": f"{seconds}s",
+        "input_series": [{"series": name, "values": series[name]} for name in series],
+        "promql_expr_test": [check],
+    }
+    document = {"rule_files": ["rules.yml"], "evaluation_interval": "1m", "tests": [test]}
+    (tmp_path / "test.yml").write_text(yaml.safe_dump(document))
+    assert subprocess.run([PROMTOOL, "test", "rules", tmp_path / "test.yml"]).returncode == 0
+
+
 def test_no_alert_fires_for_a_healthy_cluster(tmp_path: Path) -> None:
     assert run(tmp_path, QUIET, {"1d": [], "5d": [], "9d": []}) == ""
 
