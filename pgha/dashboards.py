@@ -250,10 +250,14 @@ def _arrange(panels: Sequence[Panel]) -> list[dict[str, Any]]:
 
 def _panel(panel: Panel, number: int, place: dict[str, int]) -> dict[str, Any]:
     is_stat = panel.kind == "stat"
-    options = {"textMode": "name" if panel.legend else "value", "graphMode": "none"}
+    options = {
+        "textMode": "name" if panel.legend else "value",
+        "graphMode": "none",
+        "colorMode": "none",  # by default, any value below 80 is green, and any other red
+    }
     defaults: dict[str, object] = {"unit": panel.unit, "min": 0}
     if panel.is_for_all:
-        options |= {"textMode": "value_and_name", "orientation": "horizontal", "colorMode": "none"}
+        options |= {"textMode": "value_and_name", "orientation": "horizontal"}
         defaults["links"] = [{"title": "Overview", "url": TO_OVERVIEW}]
     return {
         "id": number,

@@ -1,5 +1,6 @@
 """One Prometheus for several clusters."""
 
+import json
 import re
 import subprocess
 from dataclasses import replace
@@ -19,7 +20,9 @@ LIMITS = {"shop": 100, "wiki": 1000}
 @pytest.fixture
 def folder(tmp_path):
     for name, limit in LIMITS.items():
-        cluster = cluster_with(cluster_name=name, haproxy_max_connections=limit)
+        cluster = cluster_with(
+            cluster_name=name, haproxy_max_connections=limit, monitoring_networks=["10.2.0.0/24"]
+        )
         export.add_to_shared(tmp_path, cluster, SECRETS)
     return tmp_path
 
@@ -31,6 +34,19 @@ def test_prometheus_loads_all_jobs_and_each_alert_once(folder):
     groups = yaml.safe_load((folder / "alerts.yml").read_text())["groups"]
     assert [r["alert"] for group in groups for r in group["rules"]] == [r["alert"] for r in ALERTS]
     assert (folder / ".gitignore").read_text().split() == ["*.key"]
+
+
+def test_jobs_and_alerts_keep_their_intervals_in_a_file_with_other_defaults(folder):
+    jobs = yaml.safe_load((folder / "prometheus.yml").read_text())["scrape_configs"]
+    assert {job.get("scrape_interval") for job in jobs} == {"5s", "15s"}
+    groups = yaml.safe_load((folder / "alerts.yml").read_text())["groups"]
+    assert {group.get("interval") for group in groups} == {"15s"}
+
+
+@pytest.mark.parametrize("name", DASHBOARDS)
+def test_grafana_does_not_color_numbers_by_its_own_limits(folder, name):
+    panels = json.loads((folder / f"grafana/{name}.json").read_text())["panels"]
+    assert {p["options"].get("colorMode") for p in panels if p["type"] == "stat"} == {"none"}
 
 
 def test_each_cluster_has_its_own_limits_and_other_software_has_no_alerts(folder):
