@@ -23,8 +23,8 @@ class Program(Enum):
     PATRONI = "Patroni", "patroni", "patroni", "4.0", {18: "4.0.7", 19: "4.0.7"}
     ETCD = "etcd", "etcd-server", "etcd", "3.4"
     HAPROXY = "HAProxy", "haproxy", "haproxy", "1.8"
-    # 1.21 added prepared statements in transaction mode.
-    PGBOUNCER = "PgBouncer", "pgbouncer", "pgbouncer", "1.21"
+    # Before 1.22, PgBouncer does not notice that DISCARD ALL removes its prepared statements.
+    PGBOUNCER = "PgBouncer", "pgbouncer", "pgbouncer", "1.22"
     # 2.54 added backup-standby=prefer.
     PGBACKREST = "pgBackRest", "pgbackrest", "pgbackrest", "2.54", {18: "2.55", 19: "2.59.1"}
     POSTGRES_EXPORTER = (

@@ -52,6 +52,12 @@ def test_a_newer_postgresql_can_need_a_newer_program() -> None:
         refuse_old("node1", DEBIAN, installed)
 
 
+def test_a_pgbouncer_that_would_lose_prepared_statements_is_refused() -> None:
+    refuse_old("haproxy", DEBIAN, {"pgbouncer": "1.22.0-1build4"})
+    with pytest.raises(ClusterError, match=r"needs PgBouncer 1\.22 or newer"):
+        refuse_old("haproxy", DEBIAN, {"pgbouncer": "1.21.0-1.pgdg120+1"})
+
+
 def test_packages_of_other_programs_are_ignored() -> None:
     refuse_old("node1", DEBIAN, {"firewalld": "0.1", "postgresql-17": "17.1"})
 
