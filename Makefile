@@ -40,7 +40,7 @@ unit: .venv/ready $(BIN)/promtool  ## 2 min: run the quick tests, which need no 
 
 ##: Before a change lands, and before a release
 
-unit-slow: .venv/ready $(BIN)/promtool  ## 5 min: run the other tests that need no hosts
+unit-slow: .venv/ready $(BIN)/promtool $(BIN)/prometheus-alertmanager  ## 5 min: run the other tests that need no hosts
 	$(BIN)/pytest -q -m slow $(WITHOUT_HOSTS)
 
 # These use a testbed of their own, so a running demo is not affected.
@@ -225,6 +225,17 @@ $(BIN)/promtool: .venv/ready
 	    { $(GET_PROMTOOL) || { apt-get -q update && { $(GET_PROMTOOL); }; }; } && \
 	    dpkg -x ./*.deb . && mv usr/bin/promtool "$(CURDIR)/$@" && rm -rf $$folder; fi \
 	    || { echo "promtool is missing"; echo "    HINT: Install Prometheus."; exit 1; }
+
+# The same for Alertmanager, which tests what is delivered. Debian's program has the path of its templates
+# built in. A relative one of the same length lets it run in .venv.
+GET_ALERTMANAGER := apt-get -q download prometheus-alertmanager
+$(BIN)/prometheus-alertmanager: .venv/ready
+	@if [ -x $@ ]; then :; elif command -v alertmanager >/dev/null; then ln -sf "$$(command -v alertmanager)" $@; else \
+	    folder=$$(mktemp -d) && cd $$folder && chmod 755 . && \
+	    { $(GET_ALERTMANAGER) || { apt-get -q update && $(GET_ALERTMANAGER); }; } && dpkg -x ./*.deb . && \
+	    LC_ALL=C sed -i 's|/usr/share/prometheus/|.////share/prometheus/|g' usr/bin/$(@F) && \
+	    cp -r usr/share "$(CURDIR)/.venv/" && mv usr/bin/$(@F) "$(CURDIR)/$@" && rm -rf $$folder; fi \
+	    || { echo "Alertmanager is missing"; echo "    HINT: Install it."; exit 1; }
 
 # Debian has a package of its own for what `venv` needs.
 .venv/ready: requirements-dev.lock Makefile

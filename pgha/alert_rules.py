@@ -7,6 +7,9 @@ from typing import Any
 
 import yaml
 
+CHOICE = '{{ if match "^(%s)$" $labels.cluster }}%s{{ end }}'
+
+Rule = dict[str, Any]
 Groups = list[dict[str, Any]]
 """As in a file of rules: each has a name and rules."""
 
@@ -19,25 +22,54 @@ def text(groups: Groups) -> str:
 
 
 def merged(clusters: Mapping[str, Groups]) -> Groups:
-    """Return each alert once. It fires only for these clusters, each by its own expression.
+    """Return each alert once. It fires only for these clusters, each by its own rule.
 
-    Expressions differ where settings do, such as for the age of a backup.
+    Rules differ where hosts and settings do, such as for the age of a backup.
     """
-    first = dict[str, tuple[str, dict[str, Any]]]()
-    expressions = defaultdict[str, dict[str, list[str]]](dict)
+    headings = dict[str, str]()
+    by_alert = defaultdict[str, dict[str, Rule]](dict)
     for name, groups in clusters.items():
-        for heading, rule in ((group["name"], each) for group in groups for each in group["rules"]):
-            first.setdefault(rule["alert"], (heading, rule))
-            expressions[rule["alert"]].setdefault(rule["expr"], []).append(name)
-    rules = defaultdict[str, list[dict[str, Any]]](list)
-    for alert, (heading, rule) in first.items():
-        # Prometheus records `up` for each target, also for one that is down.
-        parts = (
-            f'({expression}) and on (cluster) up{{cluster=~"{"|".join(names)}"}}'
-            for expression, names in expressions[alert].items()
-        )
-        rules[heading].append(rule | {"expr": " or ".join(parts)})
+        for group in groups:
+            for rule in group["rules"]:
+                headings.setdefault(rule["alert"], group["name"])
+                by_alert[rule["alert"]][name] = rule
+    rules = defaultdict[str, list[Rule]](list)
+    for alert, heading in headings.items():
+        rules[heading].append(_merged_rule(by_alert[alert]))
     return [{"name": heading, "rules": each} for heading, each in rules.items()]
+
+
+def _merged_rule(rules: Mapping[str, Rule]) -> Rule:
+    """Return one rule, given that of each cluster."""
+    expressions = _clusters_by_text({name: rule["expr"] for name, rule in rules.items()})
+    # Prometheus records `up` for each target, also for one that is down.
+    parts = (
+        f'({expression}) and on (cluster) up{{cluster=~"{names}"}}'
+        for expression, names in expressions.items()
+    )
+    return next(iter(rules.values())) | {
+        "expr": " or ".join(parts),
+        "labels": _merged_templates({name: rule["labels"] for name, rule in rules.items()}),
+        "annotations": _merged_templates({n: rule["annotations"] for n, rule in rules.items()}),
+    }
+
+
+def _merged_templates(clusters: Mapping[str, Mapping[str, str]]) -> dict[str, str]:
+    """Return labels or annotations that expand to the text of the alert's own cluster."""
+    templates = {}
+    for key in dict.fromkeys(key for each in clusters.values() for key in each):
+        texts = _clusters_by_text({name: each.get(key, "") for name, each in clusters.items()})
+        choices = (CHOICE % (names, text) for text, names in texts.items())
+        templates[key] = "".join(choices if len(texts) > 1 else texts)
+    return templates
+
+
+def _clusters_by_text(texts: Mapping[str, str]) -> dict[str, str]:
+    """Return for each text a regular expression of the clusters that have it."""
+    clusters = defaultdict[str, list[str]](list)
+    for name, text in texts.items():
+        clusters[text].append(name)
+    return {text: "|".join(names) for text, names in clusters.items()}
 
 
 def named(groups: Groups) -> Groups:

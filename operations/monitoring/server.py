@@ -17,6 +17,7 @@ from pgha import alert_rules, dashboards
 from pgha.cluster import Cluster, Node
 from pgha.dashboards import DASHBOARDS
 from pgha.errors import ClusterError
+from pgha.inventory import slot_name
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
 from pgha.tls import CA_FILE, ServiceIdentity
 
@@ -130,7 +131,9 @@ def alerts_page(cluster: Cluster) -> str:
 
 def alert_groups(cluster: Cluster) -> alert_rules.Groups:
     checks = [job for job, schedule in restore_test.schedules(cluster).items() if schedule]
-    text = files.render_brackets("monitoring/alerts.yml.j2", cluster=cluster, checks=checks)
+    text = files.render_brackets(
+        "monitoring/alerts.yml.j2", cluster=cluster, checks=checks, slot_name=slot_name
+    )
     loader = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
     return list(yaml.load(text, loader)["groups"])  # noqa: S506  # both are safe
 

@@ -93,7 +93,7 @@ def test_the_link_of_an_alert_leads_to_its_entry(cluster: None) -> None:
 
 @pytest.mark.parametrize("receiver", ["email", "slack", "pagerduty"])
 def test_alertmanager_accepts_the_documented_files(deployed: None, receiver: str) -> None:
-    example = printed("monitoring", f"{receiver}_configs")
+    example = printed("monitoring", "inhibit_rules") + printed("monitoring", f"{receiver}_configs")
     assert "SUCCESS" in bed.on(HOST, "amtool check-config", stdin=example)
 
 

@@ -97,7 +97,7 @@ def test_every_template_is_used_and_rendered() -> None:
 
 def _included(template: str) -> list[str]:
     text = (files.TEMPLATES / template).read_text()
-    return re.findall(r'{% (?:include|from|import) "(.*?)"', text)
+    return re.findall(r'[{\[]% (?:include|from|import) "(.*?)"', text)
 
 
 def test_rendered_files_contain_no_template_tags_or_missing_values() -> None:

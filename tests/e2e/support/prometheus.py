@@ -53,6 +53,7 @@ def sensitive_rules(**changes: tuple[str, str]) -> Iterator[None]:
         old, new = changes.pop(rule["alert"], ("", ""))
         assert old in rule["expr"], rule
         expression = rule["expr"].replace(old, new) if old else rule["expr"]
+        expression = expression.replace("[4m]", "[20s]").replace("offset 4m", "offset 15s")
         rule["expr"] = re.sub(r"\[\d+h\]", "[3m]", expression)
     assert not changes
     # A reload would keep alerts that already fire, whatever their new `for`.

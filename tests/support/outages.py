@@ -1,0 +1,139 @@
+"""The metrics of a cluster during a fault, and the alerts that promtool derives from them."""
+
+import json
+import re
+import subprocess
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from itertools import groupby
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from agents.findings.model import STAGES, Unmet
+from operations.monitoring import server
+from pgha.cluster import Cluster
+from tests.support.alerts import PROMTOOL
+
+STEP, BEFORE = 15, 300  # seconds between samples, and before the fault
+DISK = {"mountpoint": "/data", "fstype": "ext4"}
+Value = float | Callable[[int], float] | None
+
+
+class Metrics:
+    """Those of a healthy cluster, whose first member is the primary. Faults happen at time 0."""
+
+    def __init__(self, cluster: Cluster, minutes: int) -> None:
+        self.cluster = cluster
+        self.times = range(-BEFORE, minutes * 60 + 1, STEP)
+        self.members = [each.name for each in cluster.postgres_members]
+        self.series = defaultdict[tuple[str, str, str], dict[int, float | None]](dict)
+        for job, hosts in server.targets(cluster).items():
+            for host in hosts:
+                self.set("up", host, 1, job=job)
+        for host in (each.name for each in cluster.hosts):
+            self.set("node_filesystem_size_bytes", host, 1e11, **DISK)
+            self.set("node_filesystem_avail_bytes", host, 5e10, **DISK)
+            self.set("pgha_disk_in_use", host, 1, mountpoint="/data")
+        for host in self.members:
+            self.role(host, "primary" if host == self.members[0] else "streaming", -BEFORE)
+            self.set("pgha_gate_timestamp_seconds", host, lambda time: time)
+            self.set("pgha_findings_timestamp_seconds", host, lambda time: time)
+            self.set("pg_stat_archiver_failed_count", host, 0)
+            self.set("pg_stat_archiver_archived_count", host, 9)
+            for stage in STAGES if self.members[1:] else ():
+                self.set("pgha_failover_ready", host, 1, stage=stage)
+
+    def set(self, name: str, host: str, value: Value, at: int = -BEFORE, /, **labels: str) -> None:
+        """Give a series a value from a time on; None ends it."""
+        labels |= {"cluster": self.cluster.general.name, "host": host, "instance": host}
+        text = ", ".join(f"{key}={json.dumps(labels[key])}" for key in sorted(labels))
+        for time in (each for each in self.times if each >= at):
+            self.series[name, host, text][time] = value(time) if callable(value) else value
+
+    def role(self, host: str, role: str, at: int) -> None:
+        """Let a member be primary, streaming, waiting or stopped."""
+        self.set("patroni_primary", host, role == "primary", at)
+        self.set("patroni_postgres_running", host, role != "stopped", at)
+        self.set("patroni_postgres_streaming", host, role == "streaming", at)
+        self.set("patroni_quorum_standby", host, role == "streaming", at)
+        self.set("patroni_sync_standby", host, 0, at)
+        self.set("patroni_standby_leader", host, 0, at)
+
+    def lacks(self, host: str, unmet: Unmet, at: int = 0) -> None:
+        self.set("pgha_failover_need", host, 1, at, **unmet._asdict())
+        self.set("pgha_failover_ready", host, 0, at, stage=unmet.stage)
+
+    def lose(self, lost: str) -> None:
+        """End the metrics of a host. Prometheus notices that later for its slower jobs."""
+        for (name, host, labels), values in self.series.items():
+            is_fast = name.startswith("patroni") or 'job="patroni"' in labels
+            for time in self.times if host == lost else ():
+                if time >= (0 if is_fast else 30):
+                    values[time] = 0 if name == "up" else None
+
+    def for_promtool(self) -> list[dict[str, str]]:
+        return [
+            {"series": f"{name}{{{labels}}}", "values": _notation([*map(values.get, self.times)])}
+            for (name, _, labels), values in self.series.items()
+        ]
+
+
+def _notation(values: Sequence[float | None]) -> str:
+    words = []
+    for value, run in groupby(values):
+        count = len([*run])
+        words += ["stale", *["_"] * (count - 1)] if value is None else [f"{value:.0f}"] * count
+    return " ".join(words)
+
+
+class Alert(NamedTuple):
+    """An alert that has fired, with the seconds from the fault to its start and to its end."""
+
+    labels: dict[str, str]
+    summary: str
+    start: int
+    end: int
+
+
+def alerts(clusters: Sequence[Metrics], rules: str, folder: Path) -> list[Alert]:
+    """Return the alerts that fire. promtool shows results only where a test expects others."""
+    (folder / "rules.yml").write_text(rules)
+    series = [each for cluster in clusters for each in cluster.for_promtool()]
+    duration = f"{BEFORE + clusters[0].times[-1]}s"
+    times = f'timestamp(ALERTS{{alertstate="firing"}})[{duration}:{STEP}s]'
+    queries = [
+        {"expr": f"{edge}_over_time({times})", "eval_time": duration} for edge in ("min", "max")
+    ]
+    output = _test(folder, series, promql_expr_test=queries)
+    if "SUCCESS" in output:
+        return []
+    assert output.count("got: ") == len(queries), output
+    starts, ends = (
+        {labels: int(float(time)) for labels, time in re.findall(r"(\{.*?\"\}) ([\d.E+]+)", line)}
+        for line in re.findall(r"got: (.*)", output)
+    )
+    moments = sorted({(time, _labels(text)["alertname"]) for text, time in starts.items()})
+    checks = [{"eval_time": f"{time}s", "alertname": name} for time, name in moments]
+    summaries = dict[str, str]()
+    output = _test(folder, series, alert_rule_test=checks)
+    for labels, notes in re.findall(r"Labels:(\{.*\})\s+Annotations:(\{.*\})", output):
+        summaries.setdefault(str(_labels(labels)), _labels(notes)["summary"])
+    return [
+        Alert(_labels(text), summaries[str(_labels(text))], start - BEFORE, ends[text] - BEFORE)
+        for text, start in starts.items()
+    ]
+
+
+def _test(folder: Path, series: list[dict[str, str]], **checks: Any) -> str:
+    test = {"interval": f"{STEP}s", "input_series": series, **checks}
+    document = {"rule_files": ["rules.yml"], "evaluation_interval": f"{STEP}s", "tests": [test]}
+    (folder / "test.yml").write_text(json.dumps(document))
+    command = [str(PROMTOOL), "test", "rules", str(folder / "test.yml")]
+    return subprocess.run(
+        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ).stdout
+
+
+def _labels(text: str) -> dict[str, str]:
+    pairs = sorted(re.findall(r'(\w+)=("(?:[^"\\]|\\.)*")', text))
+    return {key: json.loads(value) for key, value in pairs if key != "alertstate"}
