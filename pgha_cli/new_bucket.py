@@ -55,10 +55,11 @@ def write_keys(bucket: Mapping[str, str], path: Path, asks: bool) -> list[Path]:
     keys = dict.fromkeys([*model.keys, *model.key_files], "")
     if path.exists() or not keys:
         return []
-    for name in model.keys if asks else ():
-        question = f"The bucket's {name}, or nothing to add it later"
-        typed = click.prompt(question, "", hide_input=True, show_default=False, err=True)
-        keys[name] = typed.strip()
+    if asks:
+        for name in model.keys:
+            question = f"The bucket's {name}, or nothing to add it later"
+            typed = click.prompt(question, "", hide_input=True, show_default=False, err=True)
+            keys[name] = typed.strip()
     header = "# The keys of the bucket. The first deploy adds the other secrets.\n"
     store.write_private(path, header + yaml.safe_dump({REPOSITORIES: {MAIN: keys}}))
     if not all(keys.values()):

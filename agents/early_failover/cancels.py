@@ -66,8 +66,10 @@ def acknowledged(listing: str) -> dict[str, str]:
 
     A peer with a full buffer has acknowledged all that it has room for.
     """
+    if not listing.strip():
+        return {}
     peers = {}
-    for connection in re.split(r"\n(?=\S)", listing.strip()) if listing.strip() else ():
+    for connection in re.split(r"\n(?=\S)", listing.strip()):
         _, queued, _, peer, *_ = connection.split()
         waits = queued != "0" and not _is_full(connection)
         count = re.search(r"bytes_acked:(\d+)", connection)

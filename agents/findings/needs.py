@@ -81,7 +81,8 @@ def files(member: Member) -> Found:
         )
     # People leave their files near the top. The tables below may have millions.
     paths = [data, *data.glob("*"), *data.glob("*/*")]
-    for path in [each for each in paths if not each.is_symlink() and _is_closed(each)][:1]:
+    if closed := [each for each in paths if not each.is_symlink() and _is_closed(each)]:
+        path = closed[0]
         stage = TAKE_OVER if path in (data, wal, wal / "archive_status") else RETURN
         yield Unmet("files", stage, f"postgres cannot read and write {path}", _opening(path))
     if "pgpass" in member.config and _is_closed(path := Path(member.config["pgpass"])):
@@ -113,13 +114,16 @@ def server(member: Member) -> Found:
 
 
 def logins(member: Member) -> Found:
-    for name, address in member.successors.items() if member.config else ():
-        if error := member.log_in("replication", address, "replication=true", NOTHING):
-            yield Unmet(
-                "replication", FOLLOW, f"it cannot stream from {name}: {error}", NETWORK, name
-            )
-        elif error := member.log_in("rewind", address, "postgres", REWIND):
-            yield Unmet("rewind", RETURN, f"pg_rewind cannot read {name}: {error}", DEPLOY, name)
+    if member.config:
+        for name, address in member.successors.items():
+            if error := member.log_in("replication", address, "replication=true", NOTHING):
+                yield Unmet(
+                    "replication", FOLLOW, f"it cannot stream from {name}: {error}", NETWORK, name
+                )
+            elif error := member.log_in("rewind", address, "postgres", REWIND):
+                yield Unmet(
+                    "rewind", RETURN, f"pg_rewind cannot read {name}: {error}", DEPLOY, name
+                )
     shared = member.api("/config").get("postgresql")
     if shared and not (shared | member.config).get("use_pg_rewind"):
         yield Unmet("rewind", RETURN, "use_pg_rewind is off")

@@ -142,8 +142,14 @@ def read_in_advance(node: Node) -> None:
 @operation("Run the health checks")
 def run_checks(node: Node, secrets: Secrets, checks: Sequence[Check], readings: Readings) -> None:
     """Add what the health checks need from this host to `readings`, one check after the other."""
+    if state.is_executing:
+        _collect_all(node, secrets, checks, readings)
+    host.noop("health checks change nothing")
+
+
+def _collect_all(node: Node, secrets: Secrets, checks: Sequence[Check], readings: Readings) -> None:
     collected: dict[object, Any] = {}  # some checks evaluate the same facts
-    for check in checks if state.is_executing else ():
+    for check in checks:
         members, found = node.cluster.group(check.group), readings[check.name]
         if check.scope == "first" and (found or not run.first_of(members)):
             continue
@@ -154,7 +160,6 @@ def run_checks(node: Node, secrets: Secrets, checks: Sequence[Check], readings: 
             # A host that was lost meanwhile has collected only defaults.
             if result is not NOTHING and node.name in run.active_hosts():
                 found[node.name] = result
-    host.noop("health checks change nothing")
 
 
 def _collect(check: Check, node: Node, secrets: Secrets) -> Any:

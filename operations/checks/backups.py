@@ -33,7 +33,9 @@ def collect(node: Node, _: Secrets) -> Facts:
     found, causes = {}, {}
     for source in _sources(cluster):
         states = read_if_up(FilesAndUnits, source, paths=[], units=names)
-        for name, unit in states["units"].items() if states else ():
+        if not states:
+            continue
+        for name, unit in states["units"].items():
             label = name if cluster.has_repository_host else f"{name} on {source}"
             found[label] = unit
             if unit["active"] == "failed":

@@ -256,8 +256,10 @@ def _start_mode(
                 with suppress(ConnectError):
                     local[other.name] = _read_local(other, paths)
         # In a preview, a new host has neither etcdctl nor a certificate yet.
-        for name in () if state.is_executing else [name for name in local if local[name].formed]:
-            members = members or read(EtcdMembers, on=name, endpoints=node.cluster.etcd_endpoints)
+        if not state.is_executing:
+            for name in local:
+                if local[name].formed and not members:
+                    members = read(EtcdMembers, on=name, endpoints=node.cluster.etcd_endpoints)
     return etcd_start(node.name, local, members), local
 
 

@@ -26,9 +26,9 @@ def missing(host: str, paths: list[str]) -> list[str]:
 
 def require_directories(node: Node) -> None:
     """Refuse to create a replica on a host that lacks the directory of a tablespace."""
-    for path in missing(node.name, directories(node)):
+    if paths := missing(node.name, directories(node)):
         raise ClusterError(
-            f"{node.name} does not have {path}, the directory of a tablespace",
+            f"{node.name} does not have {paths[0]}, the directory of a tablespace",
             "Create it there for the user postgres, on the same kind of disk as on the other"
             " members.",
         )

@@ -250,13 +250,14 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
     """Return the archive_command's files: a queue for each repository if there are several."""
     desired: list[File | Directory] = []
     numbered = repositories.by_number(node.cluster)
-    for number, repository in numbered.items() if len(numbered) > 1 else ():
-        # Named after the repository: its number may change while segments are queued.
-        spool, lock = f"{SPOOL}/{repository.name}", f"{SOCKET_DIR}/pgbackrest-{repository.name}"
-        config = _database_config(node, secrets, [number], spool, lock)
-        path = push_configs(node.cluster)[number - 1]
-        mode = "600" if node.takes_backups else "640"  # see `private`
-        desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
+    if len(numbered) > 1:
+        for number, repository in numbered.items():
+            # Named after the repository: its number may change while segments are queued.
+            spool, lock = f"{SPOOL}/{repository.name}", f"{SOCKET_DIR}/pgbackrest-{repository.name}"
+            config = _database_config(node, secrets, [number], spool, lock)
+            path = push_configs(node.cluster)[number - 1]
+            mode = "600" if node.takes_backups else "640"  # see `private`
+            desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
     script = files.render(
         "pgbackrest/pgha-pgbackrest-push.j2",
         stanza=node.cluster.stanza,

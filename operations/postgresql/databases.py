@@ -196,7 +196,8 @@ def _require_valid(node: Node, changes: Collection[Statement]) -> None:
 def _require_unused(unloaded: Collection[str], state: ServerState) -> None:
     """Refuse to unload the library of an extension that exists: it would fail in each session."""
     for name, database in state["databases"].items():
-        for extension in sorted({*unloaded} & database["extensions"].keys()):
+        if existing := {*unloaded} & database["extensions"].keys():
+            extension = min(existing)
             raise ClusterError(
                 f"the extension {extension} is missing in postgresql_databases.{name}, but exists",
                 f'Add it again, or drop it first: run `DROP EXTENSION "{extension}"` in {name}.',
@@ -212,7 +213,8 @@ def _require_droppable(wanted: Objects, state: ServerState) -> None:
                 f"the database {name} is set to absent, and would be dropped with all its data",
                 f"Add {option('drop', name)} to drop it.",
             )
-    for role, names in databases.owned_objects(wanted, state).items():
+    if owners := databases.owned_objects(wanted, state):
+        role, names = next(iter(owners.items()))
         raise ClusterError(
             f"cannot drop the role {role}, which owns objects in {printable(', '.join(names))}",
             f'Give them to another role with `REASSIGN OWNED BY "{role}" TO …` in each database.',

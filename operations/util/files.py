@@ -165,8 +165,8 @@ def write(changed: Sequence[File | Directory], then: str | StringCommand = "") -
     for start in range(0, len(first), BATCH_SIZE):
         parts = first[start : start + BATCH_SIZE]
         yield Batch(parts) if parts[1:] else parts[0]
-    for item in changed[-1:]:
-        yield _command(item, StringCommand(" && ", then) if then else StringCommand(""))
+    if changed:
+        yield _command(changed[-1], StringCommand(" && ", then) if then else StringCommand(""))
 
 
 def write_and_run(changed: Sequence[File | Directory], then: str | StringCommand) -> Commands:

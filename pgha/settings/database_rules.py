@@ -56,7 +56,8 @@ def _check_item(
 ) -> None:
     predefined = {role for role in _roles_of(item) if role.startswith("pg_")}
     builtin.check_predefined(setting, predefined)
-    for role in sorted(_roles_of(item) - roles.keys() - predefined):
+    if unknown := _roles_of(item) - roles.keys() - predefined:
+        role = min(unknown)
         if role in RESERVED_ROLES:
             raise ClusterError(
                 f"{setting} names the role {role}, which only the cluster itself uses",
@@ -74,8 +75,9 @@ def _check_item(
                 "Remove it: the cluster could lose data.",
             )
         builtin.check_parameter(setting, parameter, value)
-    for extension in item.extensions if isinstance(item, Database) else ():
-        builtin.check_extension(setting, extension)
+    if isinstance(item, Database):
+        for extension in item.extensions:
+            builtin.check_extension(setting, extension)
 
 
 def _refuse_circles(roles: Mapping[str, Role]) -> None:

@@ -141,7 +141,7 @@ def _views(cluster: Cluster) -> list[PatroniMember]:
     """Return the members that Patroni lists."""
     for source in (host.name for host in cluster.postgres_members):
         views = read(PatroniViews, source, fresh=True, urls=[*cluster.rest_urls.values()]) or {}
-        for view in filter(None, views.values()):
+        if view := next(filter(None, views.values()), None):
             return view["members"]
     raise ClusterError(
         "cannot remove a host: Patroni answers on none of the database hosts that stay",

@@ -49,10 +49,10 @@ def _refuse_long_work(node: Node, action: str) -> None:
                 f" {option('max_transaction_seconds', '3600')}.",
             )
     for name in (each.name for each in node.cluster.backup_hosts):
-        for unit in read_if_up(StartingUnits, name, True, pattern="pgbackrest-backup*") or ():
+        if units := read_if_up(StartingUnits, name, True, pattern="pgbackrest-backup*"):
             raise ClusterError(
                 f"cannot {action}: a backup is running, and would fail",
-                f"Wait until it has ended, or run `sudo systemctl stop {unit}` on {name}.",
+                f"Wait until it has ended, or run `sudo systemctl stop {units[0]}` on {name}.",
             )
 
 

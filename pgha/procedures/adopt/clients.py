@@ -19,7 +19,9 @@ FOLLOW_ETCD = {
 
 def refuse_routers(host: Host, old: OldHost, has_patroni: bool) -> None:
     """Refuse (ClusterError) a program that would lose the primary during the adoption."""
-    for name in old["routers"] if has_patroni else ():
+    if not has_patroni:
+        return
+    for name in old["routers"]:
         if name in FOLLOW_ETCD:
             raise ClusterError(
                 f"{name} on {host.name} {FOLLOW_ETCD[name]}",

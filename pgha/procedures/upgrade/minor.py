@@ -233,8 +233,9 @@ def _costs(cluster: Cluster, step: HostStep) -> Iterator[str]:
         yield f"restarts {service} on {{}}: all sessions through that host end"
     elif host.is_haproxy and step.stops("pgbouncer"):
         yield "restarts PgBouncer on {}: pooled clients have to reconnect"
-    for service in () if step.reboots else step.services:
-        if service == "haproxy":
-            yield "reloads HAProxy on {}: sessions continue"
-        elif service not in ("patroni", "pgbouncer", "keepalived"):
-            yield f"restarts {service} on {{}}: sessions continue"
+    if not step.reboots:
+        for service in step.services:
+            if service == "haproxy":
+                yield "reloads HAProxy on {}: sessions continue"
+            elif service not in ("patroni", "pgbouncer", "keepalived"):
+                yield f"restarts {service} on {{}}: sessions continue"
