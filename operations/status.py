@@ -41,6 +41,7 @@ from pgha.wal import SEGMENT_BYTES
 LISTED_CHANGES = 10
 WIDTH = 96
 BACKLOG_SECONDS = 120  # PostgreSQL retries failed archiving after a minute
+BACKLOG_HINT = 'See "WAL is not archived" in docs/backups.md.'
 
 _reports, _gate_problems = per_run(dict[str, Report]), per_run(dict[str, str])
 _backlogs = per_run(dict[str, WalRoom])
@@ -150,8 +151,8 @@ def _document(
         *(each.problem for each in conditions),
         *(f"{name} is down: {reason}" for name, reason in connection.down().items()),
         *(f"{each.name} is {each.state}" for each in reported if not each.is_healthy),
-        *words.summary(_reports(), lambda each: each.level == "failed").problems.splitlines(),
-        *(line.removeprefix("Warning: ") for line in _backlog(cluster, reported)[1:2]),
+        *words.summary(_reports(), lambda each: each.level == "failed").problems,
+        *_backlog_problems(cluster, reported),
         *(verdict.problems if verdict else ()),
         *(f"the promotion gate on {name} is {text}" for name, text in _gate_problems().items()),
     ]
@@ -185,7 +186,7 @@ def _unusual(node: Node, conditions: Sequence[Condition]) -> list[str]:
         warning = wrapped(f"Warning: the promotion gate on {name} is {problem}", WIDTH)
         lines += ["", "\n    ".join(warning), f"    HINT: {early_failover.FAILING_HINT}"]
     _, problems, advice = words.summary(_reports(), lambda each: each.level == "failed")
-    for problem in problems.splitlines():
+    for problem in problems:
         lines += ["", "\n    ".join(wrapped(f"Warning: {problem}", WIDTH))]
     if advice:
         lines += [f"    {line}" for line in wrapped(f"HINT: {advice}", WIDTH)]
@@ -204,7 +205,7 @@ def _failover(node: Node, reported: Sequence[PatroniMember]) -> list[str]:
     ]
 
 
-def _backlog(cluster: Cluster, reported: Sequence[PatroniMember]) -> list[str]:
+def _backlog_problems(cluster: Cluster, reported: Sequence[PatroniMember]) -> list[str]:
     """Return when unarchived WAL fills the first disk, if it keeps growing as it has."""
     # Unless replicas archive, theirs is left over from their time as the primary.
     replicas = {each.name for each in reported if each.is_healthy and not each.is_leader}
@@ -214,12 +215,15 @@ def _backlog(cluster: Cluster, reported: Sequence[PatroniMember]) -> list[str]:
     name = min(names, key=lambda name: _backlogs()[name].hours_left)
     room = _backlogs()[name]
     when = f" in about {room.hours_left:,.1f} hours" if room.free > SEGMENT_BYTES else ""
-    return [
-        "",
-        f"Warning: WAL has not been archived for {room.seconds // 60} min, and the disk of {name}"
-        f" is full{when}",
-        '    HINT: See "WAL is not archived" in docs/backups.md.',
-    ]
+    minutes = room.seconds // 60
+    return [f"WAL has not been archived for {minutes} min, and the disk of {name} is full{when}"]
+
+
+def _backlog(cluster: Cluster, reported: Sequence[PatroniMember]) -> list[str]:
+    lines = []
+    for problem in _backlog_problems(cluster, reported):
+        lines += ["", f"Warning: {problem}", f"    HINT: {BACKLOG_HINT}"]
+    return lines
 
 
 def _lines(
@@ -346,7 +350,8 @@ def _sites(cluster: Cluster) -> list[str]:
     found = read_sites(cluster) if cluster.general.other_folder else None
     if found is None:
         return []
-    rows = [*zip(site_report.names(cluster), map(site_report.role, found[:2]), strict=True)]
+    own, other = site_report.names(cluster)
+    rows = [(own, site_report.role(found.own)), (other, site_report.role(found.other))]
     if found.own.follows or found.other.follows:
         rows.append(("lag", site_report.lag_text(found.lag)))
     return ["", "Sites", *table(rows)]

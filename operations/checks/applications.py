@@ -127,7 +127,7 @@ def _result(check: str, reports: Reports, passed: str = "") -> CheckResult | Non
     """Return None if no member could run a check; without the text `passed`, also if it passes."""
     answers = {name: each for name, each in reports.items() if each and check in each.checks}
     level, problems, hint = words.summary(answers, lambda finding: finding.check == check)
-    evidence = f"{passed}\n{problems}".strip() if level == "ok" else problems
+    evidence = "\n".join([passed, *problems]).strip() if level == "ok" else "\n".join(problems)
     return CheckResult(cast(Status, level), evidence, hint) if answers and evidence else None
 
 

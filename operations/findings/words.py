@@ -17,7 +17,7 @@ class Summary(NamedTuple):
     """The worst level of some findings, and a line for each problem and piece of advice."""
 
     level: str
-    problems: str
+    problems: list[str]
     hint: str
 
 
@@ -46,7 +46,8 @@ def summary(reports: Mapping[str, Report], selects: Callable[[Finding], bool]) -
     for advice, texts in statements.items():
         lines = [VERBATIM + line for text in dict.fromkeys(texts) for line in text.splitlines()]
         hints += [advice, *lines] if advice else []
-    return Summary(ordered[0].level if ordered else "ok", _text(problems), _text(hints))
+    level = ordered[0].level if ordered else "ok"
+    return Summary(level, _escaped(problems), "\n".join(_escaped(hints)))
 
 
 def _session(finding: Finding) -> str:
@@ -58,6 +59,6 @@ def _session(finding: Finding) -> str:
     return f"logged in to {finding.database} as the table's owner, not as a superuser"
 
 
-def _text(lines: list[str]) -> str:
-    """Join lines. Names and queries in them must not control the terminal."""
-    return "\n".join("".join(c if c.isprintable() else ascii(c)[1:-1] for c in s) for s in lines)
+def _escaped(lines: list[str]) -> list[str]:
+    """Names and queries in the lines must not control the terminal."""
+    return ["".join(c if c.isprintable() else ascii(c)[1:-1] for c in line) for line in lines]
