@@ -80,10 +80,10 @@ def old_timeline_writes(writes: Iterable[Write]) -> list[str]:
     """Return the writes that an older timeline accepted after a newer one had acknowledged one."""
     acknowledged = [write for write in writes if write.outcome == "acknowledged"]
     newest, position, violations = "", 0, []
-    ends = sorted((write.ended, write.timeline) for write in acknowledged)
+    ends = sorted(acknowledged, key=lambda write: write.ended)
     for write in sorted(acknowledged, key=lambda write: write.began):
-        while position < len(ends) and ends[position][0] < write.began:
-            newest = max(newest, ends[position][1])
+        while position < len(ends) and ends[position].ended < write.began:
+            newest = max(newest, ends[position].timeline)
             position += 1
         if write.timeline < newest:
             violations.append(

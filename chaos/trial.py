@@ -195,10 +195,9 @@ def _unexpected(trial: Trial, probes: Sequence[Probe], fault: Fault) -> list[str
             violations.append(
                 f"{trial.failed} writes failed and {trial.unknown} are unknown: {trial.errors}"
             )
-        if trial.timeline[0] != trial.timeline[1]:
-            violations.append(
-                f"the timeline changed from {trial.timeline[0]} to {trial.timeline[1]}"
-            )
+        before, after = trial.timeline
+        if before != after:
+            violations.append(f"the timeline changed from {before} to {after}")
     if fault.expected == "a twin takes over" and trial.outage >= fault.duration:
         violations.append("writes did not resume before the fault ended")
     if fault.expected == "writes stop":

@@ -100,7 +100,8 @@ class HostEnvironment(Fact[Environment | None]):
             if kind == "path":
                 environment["paths"].append(words[0])
             elif kind == "source":
-                environment["sources"][words[0]] = words[1]
+                target, address, *_ = words
+                environment["sources"][target] = address
             elif kind == "mounts":
                 environment["can_mount"] = False
             elif kind == "sshd":

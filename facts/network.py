@@ -110,7 +110,8 @@ class RoutedSessions(Fact[list[Session] | None]):
             if line == "try":
                 sessions.append(Session(address="", in_recovery=False, written=False, error=""))
             elif first == "answer":
-                sessions[-1] |= {"address": rest[0], "in_recovery": rest[2] == "t"}
+                address, _, in_recovery, *_ = rest
+                sessions[-1] |= {"address": address, "in_recovery": in_recovery == "t"}
             elif first == "written":
                 sessions[-1]["written"] = True
             elif line != "end" and not sessions[-1]["error"]:

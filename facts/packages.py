@@ -33,9 +33,9 @@ class InstalledPackages(Fact[dict[str, str]]):
 
     @override
     def process(self, output: list[str]) -> dict[str, str]:
-        fields = [line.split() for line in output]
+        rows = [words for words in map(str.split, output) if len(words) == 3]
         # "hi" is a package that is installed and held.
-        return {line[1]: line[2] for line in fields if len(line) == 3 and line[0] in ("ii", "hi")}
+        return {name: version for status, name, version in rows if status in ("ii", "hi")}
 
 
 class AvailablePackages(Fact[dict[str, str]]):

@@ -96,7 +96,8 @@ class TemporaryInstance(Fact[Start | None]):
 
     @override
     def process(self, output: list[str]) -> Start | None:
-        values = {words[0].rstrip(":"): words[1] for line in output if (words := line.split())[1:]}
+        rows = [words for words in map(str.split, output) if len(words) > 1]
+        values = {name.rstrip(":"): value for name, value, *_ in rows}
         return Start(
             rule=next((line[5:] for line in output if line.startswith("rule ")), ""),
             error=Cause() if output[-1] == "started" else _error(output),

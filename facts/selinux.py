@@ -34,8 +34,8 @@ class SelinuxBooleans(Fact[dict[str, bool]]):
 
     @override
     def process(self, output: list[str]) -> dict[str, bool]:
-        fields = [line.split() for line in output]
-        return {line[0]: line[2] == "on" for line in fields if len(line) == 3}
+        rows = [words for words in map(str.split, output) if len(words) == 3]
+        return {name: value == "on" for name, _, value in rows}
 
 
 class Labels(TypedDict):

@@ -59,10 +59,10 @@ def restores(history: str, after: int) -> list[str]:
     + after: only restores that began their timeline after this LSN in bytes
     """
     lines = [line.split(maxsplit=2) for line in history.splitlines()]
+    entries = [words for words in lines if len(words) == 3]
     return [
-        words[2]
-        for words in lines
-        if len(words) == 3
-        and words[2].startswith(("before ", "after ", "at restore point "))
-        and parse_lsn(words[1]) > after
+        reason
+        for _, position, reason in entries
+        if reason.startswith(("before ", "after ", "at restore point "))
+        and parse_lsn(position) > after
     ]

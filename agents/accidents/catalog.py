@@ -79,7 +79,8 @@ class Pages:
         if not (blocks := [block for block in record.blocks if not block.fork]):
             return None
         first, last = blocks[0], blocks[-1]
-        catalog, pages = self.files[first.file[1]], self._pages[first.file]
+        database, file_number = first.file
+        catalog, pages = self.files[file_number], self._pages[first.file]
         for block in blocks:
             if block.image:
                 page = self._decompress(record, block) if block.compression else block.page
@@ -93,7 +94,7 @@ class Pages:
         new = rows.get(new_number)
         if (old_number and not old) or (new_number and not new):
             raise LookupError
-        key = Key(catalog, first.file[0], unpack_from("=I", old or new or b"")[0])
+        key = Key(catalog, database, unpack_from("=I", old or new or b"")[0])
         if catalog == DATABASES and new and unpack_from("=i", new, 80)[0] == BEING_DROPPED:
             self.invalidated.setdefault(key.oid, record.lsn)
         change = Change(record.lsn, key, self._decode(catalog, old), self._decode(catalog, new))
@@ -116,8 +117,9 @@ class Pages:
 
     def forget(self, database: int | None = None) -> None:
         """Forget the pages of one database, or all of them."""
-        for file in [file for file in self._pages if database in (None, file[0])]:
-            del self._pages[file]
+        for its_database, number in [*self._pages]:
+            if database in (None, its_database):
+                del self._pages[its_database, number]
 
     def _decode(self, catalog: int, values: bytes | None) -> Row | None:
         if not values:

@@ -118,10 +118,12 @@ class Search:
             self._small.clear()
 
     def _apply(self, record: Record) -> None:
-        kind, file = record.kind, record.blocks[0].file if record.blocks else (0, 0)
+        kind = record.kind
+        file = record.blocks[0].file if record.blocks else (0, 0)
+        database, file_number = file
         if kind == INPLACE:  # only these two catalogs are changed in this way
-            self._pages.recognize(file[1], TABLES if file[0] else DATABASES)
-        if file[1] in self._pages.files:
+            self._pages.recognize(file_number, TABLES if database else DATABASES)
+        if file_number in self._pages.files:
             self._change_catalog(record)
         elif kind == DELETE and record.data[7] & UNDOES_INSERT:  # INSERT … ON CONFLICT
             self._open[record.xid].rows[(INSERT, *file)] -= 1

@@ -82,13 +82,14 @@ class Segments:
     def decompress(self, record: Record, block: Block) -> bytes:
         """Return the page in an image that wal_compression has compressed."""
         high, low = divmod(record.lsn, 1 << 32)
+        _, file_number = block.file
         with TemporaryDirectory(dir=self.folder) as pages:
             _run(
                 self.pg_waldump, "--quiet", f"--path={self.folder}", f"--start={high:X}/{low:X}",
                 "--limit=1", f"--save-fullpage={pages}",
                 f"{1:08X}{high:08X}{low // SEGMENT_BYTES:08X}", self._current,
             )  # fmt: skip
-            return next(Path(pages).glob(f"*.{block.file[1]}.{block.number}_main")).read_bytes()
+            return next(Path(pages).glob(f"*.{file_number}.{block.number}_main")).read_bytes()
 
 
 def _run(*words: str) -> str:

@@ -141,5 +141,9 @@ def is_acknowledged(table: str, address: str, port: int) -> bool:
     peer = f"{int.from_bytes(socket.inet_aton(address), sys.byteorder):08X}:{port:04X}"
     rows = (line.split() for line in table.splitlines()[1:])
     wanted = (peer, ESTABLISHED, str(os.getuid()))
-    retransmissions = [int(row[6], 16) for row in rows if (row[2], row[3], row[7]) == wanted]
+    retransmissions = [
+        int(count, 16)
+        for _, _, remote, state, _, _, count, user, *_ in rows
+        if (remote, state, user) == wanted
+    ]
     return bool(retransmissions) and not any(retransmissions)

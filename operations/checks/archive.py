@@ -214,7 +214,8 @@ def wal_gaps(
 
 def collect_timelines(node: Node, secrets: Secrets) -> object:
     """Return the archives if one has a stray timeline. They are read before the primary."""
-    archives = [*collect_segments(node, secrets)[1].values()]
+    _, by_repository = collect_segments(node, secrets)
+    archives = [*by_repository.values()]
     if not any(archive and len(archive.timelines) > 1 for archive in archives):
         return NOTHING
     own = timeline(node.cluster)

@@ -133,7 +133,7 @@ def updates_request(node: Node) -> Request:
 
 def collect_versions(node: Node, _: Secrets) -> Versions:
     """Read the package lists that this host has; it downloads them once a day."""
-    arguments = updates_request(node)[1]
+    _fact, arguments = updates_request(node)
     updates, own = read(PackageUpdates, **arguments), arguments["only_for"]
     security = updates and [u for u in updates if u.is_security and u.package in own]
     installed = packages.versions(node, node.name)

@@ -29,7 +29,8 @@ def request(node: Node) -> Request:
 
 
 def collect(node: Node, _: Secrets) -> Rows:
-    return read(Pools, **request(node)[1])
+    _fact, arguments = request(node)
+    return read(Pools, **arguments)
 
 
 def evaluate(cluster: Cluster, hosts: Mapping[str, Rows]) -> CheckResult | None:
@@ -66,7 +67,8 @@ def evaluate(cluster: Cluster, hosts: Mapping[str, Rows]) -> CheckResult | None:
 
 
 def collect_messages(_: Node, __: Secrets) -> list[str]:
-    return read(PoolerMessages, **MESSAGES[1])
+    _fact, arguments = MESSAGES
+    return read(PoolerMessages, **arguments)
 
 
 def sessions(cluster: Cluster, hosts: Mapping[str, Sequence[str]]) -> CheckResult | None:

@@ -28,7 +28,7 @@ class Peers(NamedTuple):
 @once
 def decide(node: Node) -> Peers:
     """Decide for all members before the first change, so that the plan announces each restart."""
-    paths = request(node)[1]
+    _, paths = request(node)
     states = {m.name: read_if_up(AcceptedPeers, m.name, **paths) for m in node.cluster.etcd_members}
     strict, new, old = ([n for n in states if states[n] == s] for s in ("members", "none", "all"))
     issues = run.includes_phase("certificates")

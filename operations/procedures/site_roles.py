@@ -72,7 +72,7 @@ def request(node: Node) -> Commands:
     if not _is_acting(node) or own.is_set_to_write or is_granted(own, other):
         host.noop("done by another host, or by an earlier run")
         return
-    say(f"asking {site_report.names(node.cluster)[1]} to stop accepting writes")
+    say(f"asking {site_report.names(node.cluster).other} to stop accepting writes")
     yield StringCommand(f"runuser -u postgres -- {PROGRAM} request")
 
     def has_begun() -> bool:

@@ -238,7 +238,10 @@ def _is_pending(cluster: Cluster) -> bool:
 
 def _require_libraries(node: Node, candidate: str | None) -> None:
     """Refuse a new primary (ClusterError) that lacks a library of an extension."""
-    if not state.is_executing or _plan(node, candidate)[1].name != node.name:
+    if not state.is_executing:
+        return
+    _, new = _plan(node, candidate)
+    if new.name != node.name:
         return
     if missing := read(MissingLibraries, **node.server):
         raise ClusterError(

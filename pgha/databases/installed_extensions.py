@@ -25,7 +25,9 @@ def changes(
             continue
         if extension not in installed:
             yield Statement(name, f"CREATE EXTENSION {name_of(extension)} CASCADE;")
-        elif installed[extension][2]:
+            continue
+        _, _, can_update = installed[extension]
+        if can_update:
             yield Statement(name, f"ALTER EXTENSION {name_of(extension)} UPDATE;")
 
 

@@ -23,15 +23,20 @@ class Login(NamedTuple):
     sessions: int = 0
 
 
-def first_line(lines: Iterable[str], login: Login, address: str) -> tuple[str, str]:
-    """Return the line that PostgreSQL uses for a client, and its method."""
+class Line(NamedTuple):
+    text: str
+    method: str
+
+
+def first_line(lines: Iterable[str], login: Login, address: str) -> Line:
+    """Return the line that PostgreSQL uses for a client."""
     names = {ALL, login.role, *(f"+{group}" for group in login.groups)}
     for line in filter(None, map(_LINE.match, lines)):
         database, roles, network, method = line.groups()
         is_named = database in (ALL, login.database) and names.intersection(roles.split(","))
         if is_named and IPv4Address(address) in IPv4Network(network, strict=False):
-            return line.string, method
-    return "", "reject"
+            return Line(line.string, method)
+    return Line("", "reject")
 
 
 def locked_out(cluster: Cluster, old: Sequence[str], logins: Iterable[Login]) -> Iterator[Login]:
@@ -40,7 +45,8 @@ def locked_out(cluster: Cluster, old: Sequence[str], logins: Iterable[Login]) ->
     proxies = [p.address for p in cluster.of_both_sites("haproxy") if f" {p.address}/" in str(old)]
     for login in logins:
         if login.role not in SYSTEM_ROLES.split(",") and any(
-            first_line(old, login, proxy)[1] != "reject" == first_line(new, login, proxy)[1]
+            first_line(old, login, proxy).method != "reject"
+            and first_line(new, login, proxy).method == "reject"
             for proxy in proxies
         ):
             yield login
@@ -54,7 +60,7 @@ def warnings(cluster: Cluster) -> Iterator[str]:
         # "all" stands for a role or database that no other rule names.
         login = Login(rule.role, rule.database, _groups(cluster, rule.role))
         pairs = [
-            (first_line(lines, login, address)[0], rule_line(cluster, network, rule))
+            (first_line(lines, login, address).text, rule_line(cluster, network, rule))
             for network, address in _clients(cluster, rule)
         ]
         named = (settings.roles.get(rule.role), settings.databases.get(rule.database))
@@ -66,9 +72,9 @@ def warnings(cluster: Cluster) -> Iterator[str]:
     ruled = [*client_lines(cluster, dict.fromkeys(cidrs(proxies), rules))]
     for name, database in cluster.databases.items():
         owner = Login(database.owner, name, _groups(cluster, database.owner))
-        wanted = first_line(ruled, owner, proxies[0].address)[1]
+        wanted = first_line(ruled, owner, proxies[0].address).method
         if wanted in ("cert", "ldap") and any(
-            first_line(lines, owner, proxy.address)[1] != wanted for proxy in proxies
+            first_line(lines, owner, proxy.address).method != wanted for proxy in proxies
         ):
             yield f"{owner.role} logs in to {name} with its password, not with {wanted}. {SEE}"
 

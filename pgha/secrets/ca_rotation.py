@@ -84,7 +84,8 @@ def prepared(ca: CertificateAuthority, next_ca: CertificateAuthority) -> Certifi
 def replaced(ca: CertificateAuthority) -> CertificateAuthority:
     """Return both CAs after `prepared`; the next one signs, and the other key is dropped."""
     current, following = _blocks(ca.certificate)
-    return CertificateAuthority(_joined(_blocks(ca.key)[1]), _joined(following, current))
+    _, following_key, *_ = _blocks(ca.key)
+    return CertificateAuthority(_joined(following_key), _joined(following, current))
 
 
 def settled(ca: CertificateAuthority) -> CertificateAuthority:
@@ -185,7 +186,8 @@ def is_signed_by_next(certificate: str, ca: CertificateAuthority) -> bool:
         return False
     try:
         on_host = x509.load_pem_x509_certificate(certificate.encode())
-        on_host.verify_directly_issued_by(_certificates(ca.certificate)[1])
+        _, following, *_ = _certificates(ca.certificate)
+        on_host.verify_directly_issued_by(following)
     except (ValueError, TypeError, InvalidSignature):
         return False
     return True

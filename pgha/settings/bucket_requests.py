@@ -95,9 +95,8 @@ def _azure_headers(
 ) -> dict[str, str]:
     """Sign with Azure's Shared Key. Eleven standard headers are empty."""
     headers = {"x-ms-date": format_datetime(now, usegmt=True), "x-ms-version": "2021-06-08"}
-    resource = (
-        f"/{bucket.account}{address(bucket)[2]}\ncomp:list\nprefix:{prefix}\nrestype:container"
-    )
+    _, _, path = address(bucket)
+    resource = f"/{bucket.account}{path}\ncomp:list\nprefix:{prefix}\nrestype:container"
     text = "\n".join(["GET", *[""] * 11, *map(":".join, headers.items()), resource])
     try:
         key = base64.b64decode(keys["key"].encode(), validate=True)

@@ -206,7 +206,8 @@ def item_error(error: ErrorDetails) -> ClusterError:
     kind, name, *path = map(str, error["loc"])
     where = f"postgresql_{kind}.{name}"
     if path[:1] in (["schemas"], ["slots"]) and len(path) > 1:
-        kind, where, path = path[0], f"{where}.{path[0]}.{path[1]}", path[2:]
+        kind, name, *path = path
+        where = f"{where}.{kind}.{name}"
     if path == ["[key]"]:
         return ClusterError(f"{where} is no valid name", f"Use {NAMES_OF[kind]}.")
     if not path:

@@ -1,6 +1,7 @@
 """The state of two sites in words, and whether their roles can change."""
 
 from datetime import UTC, datetime
+from typing import NamedTuple
 
 from agents.site_guard.lag import Lag
 from agents.site_guard.protocol import Site
@@ -14,9 +15,14 @@ MAX_LAG_SECONDS = 10
 CHECK_HINT = "Look at `pgha check` at both sites."
 
 
-def names(cluster: Cluster) -> tuple[str, str]:
-    """Return the name of this site, and that of the other one."""
-    return cluster.general.name, cluster.other.general.name if cluster.other else "the other site"
+class Names(NamedTuple):
+    own: str
+    other: str
+
+
+def names(cluster: Cluster) -> Names:
+    other = cluster.other.general.name if cluster.other else "the other site"
+    return Names(cluster.general.name, other)
 
 
 def role(site: Site) -> str:

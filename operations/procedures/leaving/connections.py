@@ -49,7 +49,8 @@ def _find() -> list[Host]:
         for source in cluster.hosts
         for member in read_if_up(ConfiguredHosts, source.name) or ()
     ]
-    members += [ListedHost("etcd", m.name, m.address) for m in membership.etcd_members(cluster)[1]]
+    _, etcd_members = membership.etcd_members(cluster)
+    members += [ListedHost("etcd", member.name, member.address) for member in etcd_members]
     found = [_find_one(name, members) for name in names]
     # The commands of `pgha` complete the names that the inventory has.
     inventory.get_override_data()["leaving"] = ",".join(each.name for each in found)

@@ -112,9 +112,12 @@ def timeline_history(archive: Archive, timeline: int) -> tuple[HistoryEntry, ...
     history, begin = list[HistoryEntry](), 0
     for line in archive.histories.get(timeline, "").splitlines():
         words = line.split()
-        if len(words) >= 2 and words[0].isdigit() and LSN.fullmatch(words[1]):
-            end = parse_lsn(words[1])
-            history.append(HistoryEntry(int(words[0]), begin, end))
+        if len(words) < 2:
+            continue
+        parent, position, *_ = words
+        if parent.isdigit() and LSN.fullmatch(position):
+            end = parse_lsn(position)
+            history.append(HistoryEntry(int(parent), begin, end))
             # A restore to a time before a failover still lists the timelines that it gave up.
             history = [entry for entry in history if entry.begin <= end]
             history[-1] = replace(history[-1], end=end)

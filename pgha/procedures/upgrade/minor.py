@@ -196,8 +196,11 @@ def versions_table(pending: Mapping[str, Pending], reboot: bool) -> list[str]:
             hosts[update._replace(is_security=False)].append(name)
     rows = [(u.package, f"{u.old} -> {u.new}", ", ".join(hosts[u])) for u in sorted(hosts)]
     counts = [f"{len(work.system)} on {name}" for name, work in pending.items() if work.system]
-    widths = [max((len(row[column]) for row in rows), default=0) for column in (0, 1)]
-    lines = [f"  {name:{widths[0]}}  {change:{widths[1]}}  {where}" for name, change, where in rows]
+    name_width = max((len(name) for name, _, _ in rows), default=0)
+    change_width = max((len(change) for _, change, _ in rows), default=0)
+    lines = [
+        f"  {name:{name_width}}  {change:{change_width}}  {where}" for name, change, where in rows
+    ]
     if counts:
         kind = "other packages" if reboot else "not included without --reboot"
         lines.append(f"  {kind}: {', '.join(counts)}")

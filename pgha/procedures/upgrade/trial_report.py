@@ -64,9 +64,13 @@ def parse(lines: Sequence[str]) -> Report:
     (old, old_date), (new, new_date) = values["release"]
     ((backup, finished),) = values["finished"]
     available = dict(values["available"])
-    unknown = [e for e in values["installed"] if available and e[2] not in available.get(e[1], ())]
-    before = {tuple(row[:3]): row[3] for row in values["before"] if row[3]}
-    after = {tuple(row[:3]): row[3] for row in values["after"]}
+    unknown = [
+        (database, name, version)
+        for database, name, version in values["installed"]
+        if available and version not in available.get(name, ())
+    ]
+    before = {(id_, db, query): plan for id_, db, query, plan in values["before"] if plan}
+    after = {(id_, db, query): plan for id_, db, query, plan in values["after"]}
     changes = (_change(key, plan, after[key]) for key, plan in before.items() if key in after)
     return Report(
         old=old,
@@ -89,10 +93,11 @@ def _change(key: tuple[str, ...], before: Any, after: Any) -> PlanChange | None:
     new = [*_steps(after[0]["Plan"])] if after else ["an error"]
     if old == new:
         return None
-    database, query = (base64.b64decode(text).decode(errors="replace") for text in key[1:])
+    query_id, *encoded = key
+    database, query = (base64.b64decode(text).decode(errors="replace") for text in encoded)
     while old[1:] and new[1:] and old[0] == new[0]:  # a line shows only the first steps
         del old[0], new[0]
-    return PlanChange(key[0], database, query, ", ".join(old), ", ".join(new))
+    return PlanChange(query_id, database, query, ", ".join(old), ", ".join(new))
 
 
 def _steps(node: Mapping[str, Any]) -> Iterator[str]:

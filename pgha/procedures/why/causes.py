@@ -128,7 +128,10 @@ def _of_hang(incident: Incident) -> Cause | None:
         return Cause.FORCED
     reports = incident.find(Kind.HANGS, about=old, until=incident.elected)
     is_replaced = incident.find(Kind.REPLACED, about=old, since=since)
-    return OF_HANG.get(reports[-1].values[1]) if reports and is_replaced else None
+    if not (reports and is_replaced):
+        return None
+    _, hang = reports[-1].values
+    return OF_HANG.get(hang)
 
 
 def _logged(incident: Incident, heartbeat: float, until: float) -> Cause | None:
@@ -209,15 +212,16 @@ def _of_expiry(
 ) -> Cause:
     """Return why a host that was reachable did not renew its lock."""
     old, commit = incident.old, incident.last_commit or 0
+    gap_start, gap_end = gap
     if incident.find(Kind.ETCD_TIMEOUT, on=old, since=lost - NOTICE_SECONDS, until=lost):
         return _without_etcd(incident, heartbeat)
     if incident.find(Kind.LOOP, Kind.HEARTBEAT, on=old, since=lost - NOTICE_SECONDS, until=lost):
         return Cause.UNKNOWN
     fenced = incident.find(Kind.FENCED, on=old, since=heartbeat, until=lost + 2)
-    if fenced or max(gap[0], commit if commit < lost else 0) > heartbeat + NOTICE_SECONDS:
+    if fenced or max(gap_start, commit if commit < lost else 0) > heartbeat + NOTICE_SECONDS:
         return Cause.PATRONI_HUNG
     # If the old primary logged nothing during the election, its whole host was frozen.
-    has_missed_it = incident.find(Kind.PASSED) and gap[1] > incident.at + 1
+    has_missed_it = incident.find(Kind.PASSED) and gap_end > incident.at + 1
     return Cause.FROZEN if has_missed_it else Cause.STALLED
 
 

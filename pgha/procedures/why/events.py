@@ -182,18 +182,20 @@ def parse(host: str, lines: Iterable[str], clock_ahead: float = 0.0) -> list[Eve
     """Return the events in the output of `journalctl -o short-unix --no-hostname`."""
     events = []
     for line in filter(None, map(_LINE.match, lines)):
-        for kind, pattern in _patterns(line[2]):
-            if match := pattern.match(line[3]):
+        time, identifier, message = line.groups()
+        for kind, pattern in _patterns(identifier):
+            if match := pattern.match(message):
                 quote, *values = match.groups()
-                events.append(Event(float(line[1]) - clock_ahead, host, kind, (*values,), quote))
+                events.append(Event(float(time) - clock_ahead, host, kind, (*values,), quote))
                 break
     return events
 
 
 @cache
 def _patterns(identifier: str) -> list[tuple[Kind, re.Pattern[str]]]:
-    return [
-        (kind, re.compile(f"{SOURCES[kind.source][1]}({kind.pattern})"))
-        for kind in Kind
-        if SOURCES[kind.source][0] == identifier
-    ]
+    patterns = []
+    for kind in Kind:
+        its_identifier, prefix = SOURCES[kind.source]
+        if its_identifier == identifier:
+            patterns.append((kind, re.compile(f"{prefix}({kind.pattern})")))
+    return patterns

@@ -101,7 +101,10 @@ class Incident:
         return max(failed, key=lambda event: event.at, default=None)
 
     def failed_with(self, *reasons: str) -> bool:
-        return self.failed_check is not None and self.failed_check.values[1] in reasons
+        if self.failed_check is None:
+            return False
+        _, reason = self.failed_check.values
+        return reason in reasons
 
     @cached_property
     def last_commit(self) -> float | None:

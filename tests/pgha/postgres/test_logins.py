@@ -22,7 +22,7 @@ def test_generated_rules_give_the_lines_that_the_manual_describes():
         lines = pg_hba(cluster)
         for (role, database, source), methods in model.expected_methods(cluster).items():
             login = logins.Login(role, database, model.GROUPS.get(role, ()))
-            method = logins.first_line(lines, login, source)[1].removesuffix("-sha-256")
+            method = logins.first_line(lines, login, source).method.removesuffix("-sha-256")
             assert [method] == (methods or ["reject"]), (seed, login, source)
 
 

@@ -57,7 +57,10 @@ def _files(node: Node, new: int, primary: str) -> list[File]:
     work = node.cluster.pgbackrest.restore_test_path
     server = readable(read(UpgradableServer, on=primary, **node.server), "PostgreSQL's state")
     rows = sorted(read(CostlyStatements, on=primary, **node.server) or (), reverse=True)
-    lines = dict.fromkeys(" ".join([row[1], *map(_encoded, row[2:])]) for row in rows)
+    lines = dict.fromkeys(
+        " ".join([query_id, *map(_encoded, (database, role, text))])
+        for _, query_id, database, role, text in rows
+    )
     statements = File(
         f"{work}/upgrade-test.statements", _text([*lines]), "postgres", "postgres", "600"
     )
