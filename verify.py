@@ -13,4 +13,4 @@ from operations.secrets import require_secrets
 
 secrets = require_secrets("the checks log in with the application's password")
 if node := preflight.enter_if_fit():
-    checks.deploy(node, secrets)
+    checks.check_cluster(node, secrets)

@@ -16,4 +16,4 @@ from operations.procedures.restore import prepare, source
 node, secrets = preflight.check_running("the members of a clone need its own passwords")
 plan = prepare.plan_of_run(node, lambda: source.clone_source(node))
 
-restore.deploy(node, secrets, plan)
+restore.follow_plan(node, secrets, plan)

@@ -23,4 +23,4 @@ if run.first_of(node.cluster.postgres_members):
     lines += unlogged.warnings(node, preflight.survey().primary)
     require_confirmation(node.cluster.general.name, lines)
     drill.run_drill(node=node, secrets=secrets, faults=faults)
-status.deploy(node)
+status.show(node)

@@ -18,4 +18,4 @@ if run.first_of(node.cluster.hosts):
     require_confirmation(node.cluster.general.name, failover.consequences(node, candidate))
 failover.promote(node=node, candidate=candidate)
 run.barrier("check the cluster")
-status.deploy(node)
+status.show(node)

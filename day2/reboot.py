@@ -11,5 +11,5 @@ from operations.procedures.upgrade import planning
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 
-upgrade.deploy(node, secrets, planning.plan_reboot(node))
-status.deploy(node)
+upgrade.take_steps(node, secrets, planning.plan_reboot(node))
+status.show(node)

@@ -21,4 +21,4 @@ from operations.procedures.restore import prepare, source
 node, secrets = preflight.check_running("the members of a restored cluster need its passwords")
 plan = prepare.plan_of_run(node, lambda: source.selected_repository(node.cluster))
 
-restore.deploy(node, secrets, plan)
+restore.follow_plan(node, secrets, plan)

@@ -18,6 +18,6 @@ node, secrets = preflight.check_running("the members of a cluster need its passw
 plan = undo.plan_of_run(node)
 
 if plan.host:
-    restore.deploy(node, secrets, plan)
+    restore.follow_plan(node, secrets, plan)
 else:
     restore.cancel(node, secrets)

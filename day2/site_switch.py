@@ -16,4 +16,4 @@ site_roles.wait_writing(node=node, until_followed=True)
 run.barrier("check the cluster")
 if node.is_haproxy:
     haproxy.check_writes(node=node, secrets=secrets)
-status.deploy(node)
+status.show(node)

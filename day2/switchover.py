@@ -17,8 +17,8 @@ from operations.procedures import switchover, takeover
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 
 if takeover.is_needed():
-    takeover.deploy(node, secrets, run.options().candidate)
+    takeover.move_primary(node, secrets, run.options().candidate)
 else:
     switchover.announce(node)
-    switchover.deploy(node, secrets, run.options().candidate)
-status.deploy(node)
+    switchover.move_primary(node, secrets, run.options().candidate)
+status.show(node)

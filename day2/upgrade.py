@@ -18,9 +18,9 @@ node, secrets = preflight.check_running("a switchover needs the password of Patr
 steps = planning.plan_upgrade(node)
 
 if steps:
-    upgrade.deploy(node, secrets, steps)
+    upgrade.take_steps(node, secrets, steps)
     run.barrier("health checks")
-    checks.deploy(node, secrets)
+    checks.check_cluster(node, secrets)
     status.print_note(
         f"Now run {command('deploy')}: it updates extensions, and uses what new versions offer."
     )

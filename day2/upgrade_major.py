@@ -12,4 +12,4 @@ from operations.procedures.upgrade.major import planning
 
 node, secrets = planning.check()
 
-major.deploy(node, secrets, planning.plan_upgrade(node))
+major.upgrade(node, secrets, planning.plan_upgrade(node))

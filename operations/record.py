@@ -23,11 +23,14 @@ def remember(name: str, record: Record) -> None:
     applied[name] = record
 
 
-def deploy(node: Node, secrets: Secrets) -> None:
+def save_settings(node: Node, secrets: Secrets) -> None:
     """Record the settings, unless this run applied only the settings of some phases."""
     if run.options().phases is None:
         new = record.declared(node.cluster, node.host, secrets)
         save(new=new)
+
+
+deploy = save_settings  # the name in scripts that users have copied
 
 
 @operation(NAME)

@@ -47,8 +47,11 @@ _reports, _gate_problems = per_run(dict[str, Report]), per_run(dict[str, str])
 _backlogs = per_run(dict[str, WalRoom])
 
 
-def deploy(node: Node, after_deploy: bool = False) -> None:
+def show(node: Node, after_deploy: bool = False) -> None:
     print_status(node=node, after_deploy=after_deploy)
+
+
+deploy = show  # the name in scripts that users have copied
 
 
 def requests(node: Node) -> list[Request]:

@@ -121,7 +121,7 @@ CHECKS = (
 _readings = per_run(lambda: Readings(dict))
 
 
-def deploy(node: Node, secrets: Secrets) -> None:
+def check_cluster(node: Node, secrets: Secrets) -> None:
     readings = _readings()
     read_in_advance(node=node)
     run_checks(node=node, secrets=secrets, checks=CHECKS, readings=readings)
@@ -129,6 +129,9 @@ def deploy(node: Node, secrets: Secrets) -> None:
     first = [check for check in CHECKS if check.scope == "first"]
     run_checks(node=node, secrets=secrets, checks=first, readings=readings)
     print_report(node=node, checks=CHECKS, readings=readings)
+
+
+deploy = check_cluster  # the name in scripts that users have copied
 
 
 @operation("Read the state for the health checks")

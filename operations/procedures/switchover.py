@@ -83,7 +83,7 @@ def announce(node: Node) -> None:
         warn(warning)
 
 
-def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
+def move_primary(node: Node, secrets: Secrets, candidate: str | None) -> None:
     """Move the primary; without a candidate, to the replica with the least lag."""
     run.barrier("prepare")
     if run.is_member(node):
@@ -96,6 +96,9 @@ def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
         wait_healthy(node=node)
     if node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)
+
+
+deploy = move_primary  # the name in scripts that users have copied
 
 
 @operation("Require a healthy cluster and write a checkpoint")

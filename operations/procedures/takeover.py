@@ -42,7 +42,7 @@ def is_needed() -> bool:
     return bool(run.options().force) or preflight.survey().primary in connection.hanging()
 
 
-def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
+def move_primary(node: Node, secrets: Secrets, candidate: str | None) -> None:
     old, new = _plan(node.cluster, candidate)
     run.barrier("switch over")
     if run.first_of(_others(node.cluster, "etcd")):
@@ -52,6 +52,9 @@ def deploy(node: Node, secrets: Secrets, candidate: str | None) -> None:
         wait_promoted(node=node)
     if node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)
+
+
+deploy = move_primary  # the name in scripts that users have copied
 
 
 @operation("Give the leader lock to the candidate")

@@ -27,7 +27,7 @@ from pgha.secrets import Secrets
 def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:
     """Do everything that the clients of the old service do not notice."""
     save_secrets(node, secrets)
-    trial.deploy(node)
+    trial.try_packages(node)
     run.barrier("save the old setup")
     steps.install_script(node, part)
     if part.role == "primary":

@@ -25,7 +25,7 @@ def preview(node: Node) -> None:
             _require_start(node)
 
 
-def deploy(node: Node) -> None:
+def try_packages(node: Node) -> None:
     run.barrier("try the packages")
     missing = packages.missing_here(node)
     footprint.note(node=node, names=packages.needed(node), missing=missing)

@@ -78,7 +78,7 @@ def clear(node: Node) -> None:
         backups.set_aside(node)
     run.barrier("clear the hosts")
     if node.name in _data():
-        uninstall.deploy(node)
+        uninstall.remove(node)
     elif node.uses_pgbackrest:
         software.remove_accounts(node)  # an earlier run may have kept postgres for the backups
     run.barrier("finish")

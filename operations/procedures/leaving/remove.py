@@ -55,7 +55,7 @@ def begin(node: Node, plan: Plan) -> None:
 def move_primary(node: Node, secrets: Secrets, plan: Plan) -> None:
     if plan.primary:
         run.barrier("write a checkpoint")
-        switchover.deploy(plan.for_switchover(node), secrets, None)
+        switchover.move_primary(plan.for_switchover(node), secrets, None)
 
 
 def stop(node: Node, plan: Plan) -> None:
@@ -91,7 +91,7 @@ def finish(node: Node, plan: Plan) -> None:
     run.barrier("clear the hosts")
     departure = plan.departure(node.name)
     if departure and node.name in _data():
-        uninstall.deploy(node, departure.parts)
+        uninstall.remove(node, departure.parts)
     run.barrier("edit the inventory")
     if run.first_of(plan.cluster.hosts):
         edit_inventory(plan)

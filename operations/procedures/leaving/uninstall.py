@@ -60,7 +60,7 @@ def prepare(node: Node) -> None:
     footprint.note(node, packages.needed(node), missing=[], is_leaving=True)
 
 
-def deploy(node: Node, parts: Sequence[str] = PARTS) -> None:
+def remove(node: Node, parts: Sequence[str] = PARTS) -> None:
     """Remove some parts of this host with their data; with HOST, also everything else."""
     services.stop(node, parts, "the remaining services")
     services.delete_data(node, parts)

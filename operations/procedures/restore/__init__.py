@@ -15,7 +15,7 @@ from pgha.cluster import Node
 from pgha.secrets import Secrets
 
 
-def deploy(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+def follow_plan(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     """Restore the cluster as planned, or put its old data back if the plan is an undo.
 
     The run can be interrupted at any point. The next run follows the same plan, and each step skips
@@ -28,13 +28,16 @@ def deploy(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     _finish(node, secrets, plan)
 
 
+deploy = follow_plan  # the name in scripts that users have copied
+
+
 def cancel(node: Node, secrets: Secrets) -> None:
     """Cancel a restore that has not stopped the primary yet."""
     if run.is_member(node):
         undo.cancel(node=node)
         patroni.members.wait_healthy(node=node)
     run.barrier("check the cluster")
-    checks.deploy(node, secrets)
+    checks.check_cluster(node, secrets)
 
 
 def _recover(node: Node, plan: RestorePlan) -> None:
@@ -119,4 +122,4 @@ def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     if node.name == plan.host:
         finish.finish(node=node, plan=plan)
     run.barrier("check the cluster")
-    checks.deploy(node, secrets)
+    checks.check_cluster(node, secrets)

@@ -18,7 +18,7 @@ from pgha.procedures.upgrade.minor import HostStep, Part
 from pgha.secrets import Secrets
 
 
-def deploy(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:
+def take_steps(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:
     """Take the steps in their order. Each one ends when the whole cluster is healthy again."""
     own = [step for step in steps if step.host == node.name]
     if any(step.packages for step in steps):
@@ -32,8 +32,11 @@ def deploy(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:
             restarts.restart(node=node, step=own[0])
     for step in host.loop([step for step in steps if step.part is not Part.PGBACKREST]):
         if step.switches_over:
-            switchover.deploy(node, secrets, candidate=None)
+            switchover.move_primary(node, secrets, candidate=None)
         _take(node, secrets, step)
+
+
+deploy = take_steps  # the name in scripts that users have copied
 
 
 def _take(node: Node, secrets: Secrets, step: HostStep) -> None:

@@ -48,7 +48,7 @@ def try_on_copy(node: Node, version: int) -> None:
         trial.upgrade_copy(node=node, version=version)
 
 
-def deploy(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
+def upgrade(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     """Upgrade all members except for the one that keeps the way back."""
     old, new = at_version(node, plan.old), at_version(node, plan.new)
     is_upgraded = node.is_postgres and node.name != plan.keeper
@@ -71,6 +71,9 @@ def deploy(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         failover_slots.wait_for_copies(node=new)
     until = f" {plan.keeper} keeps PostgreSQL {plan.old} until {command('upgrade --keep')} runs."
     _finish(new, secrets, until if plan.keeper else "")
+
+
+deploy = upgrade  # the name in scripts that users have copied
 
 
 def _upgrade_members(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
@@ -105,7 +108,7 @@ def keep(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         members.remove_files(node=new)
         failover_slots.wait_for_copies(node=new)
     run.barrier("health checks")
-    checks.deploy(new, secrets)
+    checks.check_cluster(new, secrets)
 
 
 def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
@@ -187,7 +190,7 @@ def _finish(node: Node, secrets: Secrets, note: str = "") -> None:
     if node.takes_backups:
         missed.start(node=node)
     run.barrier("health checks")
-    checks.deploy(node, secrets)
+    checks.check_cluster(node, secrets)
     wanted = node.cluster.postgresql
     text = f"The cluster runs PostgreSQL {wanted.version}.{note}"
     if run.cluster().postgresql.version != wanted.version:
