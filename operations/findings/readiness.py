@@ -32,7 +32,7 @@ def verdict(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readi
 
 
 def requests(node: Node) -> list[Request]:
-    """Return what a verdict that need not be new reads of a host, if all members are healthy."""
+    """Return the facts of a host that `verdict(is_new=False)` reads if all members are healthy."""
     members = node.cluster.promotable_members
     if len(members) == 1 or connection.down():  # a login there would wait for its timeout
         return []
