@@ -4,6 +4,9 @@
 #   pyinfra inventories/vagrant.py deploy.py
 #
 # inventories/vagrant.py has the same names and addresses. `make test-vagrant` tests pgha on these hosts.
+#
+# Rocky Linux comes from its own server. BOX_URL names another file for the provider that you use, and
+# LOADER another UEFI firmware for libvirt. An empty LOADER selects the BIOS.
 
 require "json"
 
@@ -18,8 +21,24 @@ HOSTS = {
 # `make test-vagrant BOX=docker` writes this file, for containers in place of virtual machines.
 CONTAINERS = File.join(__dir__, ".vagrant", "containers.json")
 
+BOX = ENV.fetch("BOX", "rockylinux/8")
+ROCKY = BOX[%r{\Arockylinux/(\d+)\z}, 1]
+
+# Vagrant's registry points to minor releases, whose files move away.
+def box_url(image, provider)
+  return ENV["BOX_URL"] if ENV["BOX_URL"] || !ROCKY
+
+  folder = "https://dl.rockylinux.org/pub/rocky/#{ROCKY}/images/x86_64"
+  suffix = ROCKY == "8" ? "box" : "vagrant.#{provider}.box"
+  "#{folder}/Rocky-#{ROCKY}-Vagrant-#{image}.latest.x86_64.#{suffix}"
+end
+
+# Rocky's boxes have not booted with libvirt's BIOS. These files are in the package ovmf or edk2-ovmf.
+FIRMWARE = ["/usr/share/ovmf/OVMF.fd", "/usr/share/OVMF/OVMF_CODE.fd"].freeze
+LOADER = ENV.fetch("LOADER") { ROCKY && FIRMWARE.find { |file| File.exist?(file) } }.to_s
+
 Vagrant.configure("2") do |config|
-  config.vm.box = ENV.fetch("BOX", "rockylinux/8")
+  config.vm.box = BOX
 
   # A deploy uses SSH only.
   config.vm.synced_folder ".", "/vagrant", disabled: true
@@ -31,12 +50,16 @@ Vagrant.configure("2") do |config|
       host.vm.hostname = name
       host.vm.network "private_network", ip: address
 
-      host.vm.provider "virtualbox" do |machine|
+      host.vm.provider "virtualbox" do |machine, override|
+        override.vm.box_url = box_url("Vbox", "virtualbox")
         machine.memory = memory
         machine.cpus = 2
       end
 
-      host.vm.provider "libvirt" do |machine|
+      host.vm.provider "libvirt" do |machine, override|
+        override.vm.box_url = box_url("Libvirt", "libvirt")
+        machine.loader = LOADER unless LOADER.empty?
+        machine.machine_virtual_size = 20 # GB; a box of Rocky has declared less than its disk needs
         machine.memory = memory
         machine.cpus = 2
       end
