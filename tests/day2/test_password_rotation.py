@@ -16,6 +16,8 @@ from pgha.secrets.store import text as secrets_text
 from tests.support.clusters import APP_PASSWORD, SECRET_VALUES, SECRETS
 from tests.support.scripts import EVERYTHING_SHOWN, FAKE, Run, pyinfra, refused, values_in
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def secrets_file(tmp_path: Path) -> Path:

@@ -23,6 +23,8 @@ from tests.support.scripts import (
     restore,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_dry_run_prints_the_summary_once_and_needs_no_confirmation(secrets_file: Path) -> None:
     run = restore("--dry", *data(target=TARGET), secrets=secrets_file)

@@ -9,6 +9,8 @@ import pytest
 from agents import early_failover, findings, site_guard
 from operations.util import files, programs
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def install(tmp_path, monkeypatch):

@@ -646,12 +646,14 @@ def accept_or_refuse(name: str, value: Any) -> None:
             in_form(error)
 
 
+@pytest.mark.slow
 @ANY_NAME
 def test_an_almost_valid_value_is_accepted_or_refused(name: str) -> None:
     for value in ALMOST_VALID:
         accept_or_refuse(name, value)
 
 
+@pytest.mark.slow
 @ANY_NAME
 @pytest.mark.filterwarnings("ignore:__int__ returned non-int")  # networks of True
 @settings(max_examples=15)
