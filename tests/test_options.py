@@ -1,0 +1,23 @@
+"""Options of pytest, and their variables."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+from tests.support.clusters import ROOT
+
+CONFTEST = """import os
+SEEN = [os.environ.get(f"PGHA_{name}") for name in ("SEED", "ROUNDS", "OUTAGE_MINUTES", "KEEP")]
+def pytest_report_header(): return str(SEEN)
+"""
+
+
+def test_an_option_replaces_its_variable_before_any_module_reads_it(tmp_path: Path) -> None:
+    (tmp_path / "conftest.py").write_text(CONFTEST)
+    options = ["--seed", "7", "--rounds=", "--outage-minutes=5", "--keep"]
+    done = subprocess.run(
+        [sys.executable, "-m", "pytest", "-p", "tests.options", *options, str(tmp_path)],
+        env={"PGHA_SEED": "1", "PGHA_ROUNDS": "2", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
+        cwd=ROOT, capture_output=True, text=True,
+    )  # fmt: skip
+    assert "['7', '2', '5', '1']" in done.stdout, done.stderr
