@@ -11,11 +11,12 @@ jobs:
   # With the real packages of PGDG, which the test hosts use where they can reach its repository.
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-python@v5
         with: {python-version: "3.11"}
+      - run: sudo apt-get update && sudo apt-get install -y haproxy # checks its configuration
       # As root, since the tests that run PostgreSQL on this machine are skipped otherwise.
       - run: sudo env "PATH=$PATH" CI=true make test
 
