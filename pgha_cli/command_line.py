@@ -167,7 +167,10 @@ def backup_options(function: F) -> F:
 
 def inventory() -> Path:
     """Return the inventory of the cluster that this command is about."""
-    return folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
+    path = folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
+    if str(path.parent) not in sys.path:  # as in pyinfra, it may import modules of its project
+        sys.path.append(str(path.parent))
+    return path
 
 
 def program() -> str:
