@@ -7,7 +7,6 @@ from typing import Any, ParamSpec
 
 from pyinfra import api
 
-from operations.util.connection import arguments_of_operations
 from operations.util.errors import report_errors
 from operations.util.reading import forget
 from pgha.errors import ClusterError
@@ -45,7 +44,7 @@ def operation(title: str) -> Callable[[Callable[P, Commands | None]], Callable[P
         @wraps(add)
         def call(*arguments: P.args, **options: P.kwargs) -> None:
             names = parameters.bind(*arguments, **options).arguments
-            add(*arguments, name=title.format_map(names), **arguments_of_operations(), **options)
+            add(*arguments, name=title.format_map(names), **options)
 
         return call
 

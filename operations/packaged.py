@@ -21,6 +21,11 @@ CALL_HINT = (
     "\n    HINT: Call it once, for all hosts, outside of conditions and loops."
     " It changes only the hosts of the cluster."
 )
+# Whatever the user has configured, all hosts run each operation together, and stop if it fails.
+IN_STEP = {
+    "_ignore_errors": False, "_continue_on_error": False, "_serial": False, "_run_once": False,
+    "_parallel": 0,
+}  # fmt: skip
 
 _calls = per_run(dict[Host, str])
 """By host, the first operation of its call. Hosts that call from the same line have the same."""
@@ -30,6 +35,8 @@ def deploy_cluster() -> None:
     """Run deploy.py for a host of the cluster. Any other host waits for its end."""
     if host in _calls():
         raise DeployError(f"deploy_cluster() was called twice for {host.name}{CALL_HINT}")
+    arguments: Any = host.current_deploy_kwargs  # of each operation, until this call returns
+    arguments.update(connection.AS_ROOT | IN_STEP)
     wait_for_all()
     _calls()[inventory.get_host(host.name)] = host.op_hash_order[-1]
     if host.name in run.other_hosts():

@@ -28,13 +28,10 @@ ANSWER_SECONDS = 60
 KEEPALIVE_SECONDS = 30
 # Runs that this one starts inherit it, so the user types it once.
 SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
+# These replace the configuration of a user's own script, which is for its own steps.
 AS_ROOT = {
     "_sudo": True, "_sudo_user": "", "_use_sudo_login": False, "_su_user": "", "_doas": False,
     "_dzdo": False, "_shell_executable": facts.SHELL, "_chdir": "", "_get_pty": False,
-}  # fmt: skip
-IN_STEP = {
-    "_ignore_errors": False, "_continue_on_error": False, "_serial": False, "_run_once": False,
-    "_parallel": 0,
 }  # fmt: skip
 
 _after_reconnect: list[Callable[[], bool]] = []
@@ -66,12 +63,8 @@ def configure(config: Any) -> None:
 
 
 def arguments_of_reads() -> dict[str, Any]:
-    """Return pyinfra's global arguments that a user's own script must not change for pgha."""
+    """Return the global arguments of a read. The host may be in one of the user's own steps."""
     return AS_ROOT if tasks.own_script else {}
-
-
-def arguments_of_operations() -> dict[str, Any]:
-    return AS_ROOT | IN_STEP if tasks.own_script else {}
 
 
 def give_up(other: Host, reason: str) -> None:
