@@ -18,7 +18,7 @@ from tests.testbed.hosts import known_hosts
 
 pytestmark = pytest.mark.long
 PAGE = (bed.ROOT / "docs/pyinfra.md").read_text()
-WEB = "outsider"  # the container of shop-web
+WEB = "haproxy2"  # the container of shop-web: the cluster has only one HAProxy host
 
 
 def block_after(text: str) -> str:
@@ -41,7 +41,8 @@ def shop(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         run("pgha new shop", home)
         adapt(folder, known_hosts(bed.NAME))
         inventory = folder / "inventory.py"
-        inventory.write_text(adapted(inventory.read_text() + block_after("host to `inventory.py`")))
+        web = block_after("host to `inventory.py`").replace("192.0.2.61", bed.HOSTS[WEB].address)
+        inventory.write_text(adapted(inventory.read_text() + web))
         for name in ("templates/shop.env.j2", "files/order.sh", "deploy.py"):
             (folder / name).parent.mkdir(exist_ok=True)
             (folder / name).write_text(block_after(f"`{name}`:"))

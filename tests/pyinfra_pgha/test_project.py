@@ -46,6 +46,10 @@ class Project:
         (self.path / name).parent.mkdir(exist_ok=True)
         (self.path / name).write_text(text)
 
+    def use_bare_hosts(self) -> None:
+        inventory = (self.path / "inventory.py").read_text()
+        self.write("inventory.py", inventory.replace("running as _running", "fake as _running"))
+
     def environment(self, web: str = "@local", **state: object) -> dict[str, str]:
         own = {"PGHA_SIMULATION": json.dumps(state), "PGHA_WEB": web}
         return os.environ | ENVIRONMENT | own | {"XDG_STATE_HOME": str(self.path / "state")}
@@ -135,8 +139,7 @@ def test_another_host_gets_the_url_and_the_ca_but_no_output_has_the_password(pro
 def test_the_first_run_gives_the_password_that_it_saves(project):
     (project.path / "secrets.yml").unlink()
     assert_refused(project.pyinfra(CALL + APP, "-y", "--limit=web"), "there is no secrets.yml")
-    inventory = (project.path / "inventory.py").read_text()
-    project.write("inventory.py", inventory.replace("running as _running", "fake as _running"))
+    project.use_bare_hosts()
     assert project.pyinfra(CALL + APP).code == 0
     password = yaml.safe_load((project.path / "secrets.yml").read_text())["roles"]["app"]
     assert f":{password}@" in (project.path / "env").read_text()
@@ -229,6 +232,27 @@ def test_a_run_without_the_line_in_config_py_prints_it(project):
     ):
         assert_refused(run, f"\n    {CONFIG_LINE}\n")
     assert_refused(project.pyinfra(f"local.include('{ROOT}/deploy.py')"), "Call deploy_cluster()")
+
+
+def test_the_inventory_can_import_a_module_of_the_project(project):
+    project.write("our_hosts.py", "")
+    project.write(
+        "inventory.py", f"import our_hosts\n{(project.path / 'inventory.py').read_text()}"
+    )
+    for words in (["psql"], ["switchover", "-y", "@fake/node1"]):
+        run = project.pgha(CALL, *words)
+        assert run.code == 0, run.output
+
+
+def test_what_was_read_before_an_own_step_is_read_again(project):
+    project.use_bare_hosts()
+
+    def reads(steps):
+        project.write("commands", "")
+        assert project.pyinfra(steps + CALL, "-y", "--data=phases=packages").code == 0
+        return sum("dpkg-query" in each["command"] for each in project.commands())
+
+    assert reads("server.shell('true')\n") > reads("server.shell('true', _if=lambda: False)\n")
 
 
 def test_pgha_leaves_out_a_script_that_does_not_call_it(project):
