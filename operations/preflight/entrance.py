@@ -137,7 +137,8 @@ def _look(found: Survey, more: More) -> None:
         own = [changes.request(nodes[name]), *more(nodes[name]), *live.get(name, ())]
         return (read_together([work, *own]) or [None])[0]
 
-    for name, work in _on_each(nodes if matters or task.locks else (), look).items():
+    results = _on_each(nodes, look) if matters or task.locks else {}
+    for name, work in results.items():
         if isinstance(work, states.Work):
             found.work[name] = work
         elif task.runs_in != ANY:
@@ -154,8 +155,8 @@ def _live_requests(nodes: Mapping[str, Node]) -> dict[str, list[Request]]:
         name: [(EtcdHasLeader, {"url": cluster.etcd_client_url(node.host)})] if node.is_etcd else []
         for name, node in nodes.items()
     }
-    for name in _sources(nodes)[:1]:
-        requests[name] += _member_requests()
+    if sources := _sources(nodes):
+        requests[sources[0]] += _member_requests()
     return requests
 
 

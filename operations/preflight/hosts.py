@@ -60,12 +60,14 @@ def choose() -> None:
     # So it does with the other hosts, whose steps are then missing.
     staying = members if task.is_partial else [each for each in used if each.connected]
     state.limit_hosts = [*staying, *others]
-    for name, reason in down.items() if task.name not in ("status", "check") else ():
-        tell(f"{name} is down, so this continues without it: {reason}")
+    if task.name not in ("status", "check"):
+        for name, reason in down.items():
+            tell(f"{name} is down, so this continues without it: {reason}")
 
 
 def _refuse_without_hosts() -> NoReturn:
-    for name, cause in connection.hanging().items():
+    if hanging := connection.hanging():
+        name, cause = next(iter(hanging.items()))
         raise ClusterError(f"{name} cannot work: {cause}", connection.HANGING_HINT)
     down = connection.down()
     problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
@@ -130,7 +132,9 @@ def _leave_hanging(hosts: list[Connection]) -> None:
 
 def require_needed() -> None:
     """Refuse (ClusterError) a run that leaves out a host that its task needs."""
-    for each in () if run.task().may_exclude else run.cluster().hosts:
+    if run.task().may_exclude:
+        return
+    for each in run.cluster().hosts:
         if each.groups & run.needs() and each.name not in run.active_hosts():
             raise _missing(each.name, "it is not part of this run")
 

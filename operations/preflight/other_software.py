@@ -62,7 +62,8 @@ def refuse(node: Node, foreign: Foreign, is_deployed: bool = False) -> None:
                 f"{user} on {node.name} already listens on port {port}, which is for {purpose}",
                 f"{ELSEWHERE}, stop and disable that service, or move it to another port.",
             )
-    for path in foreign["files"]:
+    if foreign["files"]:
+        path = foreign["files"][0]
         raise ClusterError(
             f"{path} on {node.name} was not written by this project, and a deploy would replace it",
             f"{ELSEWHERE}. If that file is not needed, remove it.",

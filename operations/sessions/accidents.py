@@ -93,7 +93,8 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
     )  # fmt: skip
     result = _search(node, request)
     notes += [*result["notes"], *ignored(archive)]
-    for name, reason in [*result["gaps"].items()][:1]:
+    if result["gaps"]:
+        name, reason = next(iter(result["gaps"].items()))
         gaps = count(len(result["gaps"]), "WAL segment")
         notes.append(f"could not search {gaps}, first {name}: {reason}")
     for note in notes:

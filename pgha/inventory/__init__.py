@@ -30,10 +30,10 @@ def is_in_cluster(host: InventoryHost) -> bool:
     if host.groups & set(GROUPS):
         return True
     for group in sorted(host.groups):
-        for similar in get_close_matches(group.lower(), GROUPS, n=1, cutoff=0.7):
+        if similar := get_close_matches(group.lower(), GROUPS, n=1, cutoff=0.7):
             raise ClusterError(
                 f"{host.name} is in the group {group}, but in none of {', '.join(GROUPS)}",
-                f"Did you mean the group {similar}? If the host is no part of the cluster, give"
+                f"Did you mean the group {similar[0]}? If the host is no part of the cluster, give"
                 " its group a less similar name.",
             )
     return False

@@ -48,9 +48,9 @@ def _require_groups(
     leaving: str, before: Sequence[InventoryHost], after: Sequence[InventoryHost]
 ) -> None:
     repositories = {*_members(before, "pgbackrest")} - {*_members(after, "pgbackrest")}
-    for name in () if before[0].data.get("pgbackrest_bucket") else repositories:
+    if repositories and not before[0].data.get("pgbackrest_bucket"):
         raise ClusterError(
-            f"cannot remove {name}: it is the repository host",
+            f"cannot remove {min(repositories)}: it is the repository host",
             'See "Replace a host, keeping its name and address" in docs/hosts.md, or'
             ' "Move from a repository host" in docs/bucket.md.'
             f" To remove the whole cluster, run {command('destroy')}.",

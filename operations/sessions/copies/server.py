@@ -41,8 +41,9 @@ FROM pg_stat_activity WHERE backend_type = 'client backend' AND application_name
 def running(source: BackupSource, target: Target, name: str) -> Iterator[Database]:
     """Yield a database as it was. The host removes the copy when this block or process ends."""
     node = sessions.member(source.host)
-    for note in archive_now(node, source) if target.kind != "before" else ():
-        tell(f"Warning: {note}.")
+    if target.kind != "before":
+        for note in archive_now(node, source):
+            tell(f"Warning: {note}.")
     recovery, is_ready = recovery_to(source, target), Event()
     tell(_estimate(node, recovery))
     copy, process = start(node, recovery, "lend", name)

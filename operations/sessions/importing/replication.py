@@ -18,7 +18,7 @@ RELEASED_SECONDS = 60
 def publish(side: Side) -> None:
     """Publish all tables. FOR ALL TABLES would need a superuser."""
     tables = catalog.replicated_tables(side.session)
-    for problem in obstacles.of_tables(tables):
+    if problem := next(obstacles.of_tables(tables), None):
         raise ClusterError(f"cannot replicate all tables of {side}", problem)
     rows = side.session.rows(f"SELECT * FROM pg_publication_tables WHERE pubname = '{side.name}'")
     published = {(row["schemaname"], row["tablename"]) for row in rows}
