@@ -137,7 +137,8 @@ def _refuse_unsafe(node: Node, applied: Record, new: Secrets) -> None:
 
 
 def _read(request: Request) -> Any:
-    return readable(read(request[0], **request[1]), "the state")
+    fact, arguments = request
+    return readable(read(fact, **arguments), "the state")
 
 
 def _refuse_old_system(node: Node, applied: Record) -> None:

@@ -169,4 +169,5 @@ def add_hardware(node: Node, own: Record) -> Node:
 
 def _read(node: Node, name: str) -> Record | None:
     """Return what the host `name` has applied, or None if it is unreachable."""
-    return read_if_up(HostRecord, name, **request(node)[1])
+    _, arguments = request(node)
+    return read_if_up(HostRecord, name, **arguments)

@@ -193,7 +193,8 @@ def _add_outages(found: Survey) -> None:
         primary = leader(found.members)
         # Only the primary reports whether an import is stuck.
         if imports and primary and primary.name in nodes:
-            imports = read(OpenImports, primary.name, **_member_requests()[1][1]) or imports
+            arguments = dict(_member_requests())[OpenImports]
+            imports = read(OpenImports, primary.name, **arguments) or imports
     # These procedures pause Patroni themselves, and resume it.
     own = State.PAUSED if found.present & (State.UPGRADE | State.ADOPTION) else None
     if source or cluster.rest_urls.keys() & down.keys():

@@ -94,7 +94,7 @@ def _refuse_rotation(node: Node, own: Site, secrets: Secrets) -> None:
     found = read(BothSites) if options.ca == "replace" else None
     if found and found.other.settings.get("trusts") != sites.fingerprint(secrets.ca.certificate):
         raise ClusterError(
-            f"could not verify that {site_report.names(cluster)[1]} trusts the next CA",
+            f"could not verify that {site_report.names(cluster).other} trusts the next CA",
             f"Deploy {cluster.general.other_folder}, then run this again.",
         )
 

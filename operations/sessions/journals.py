@@ -77,10 +77,11 @@ class Journals:
         states: dict[str, _State] = self._on_all(self._state)
         usual, doubt = median_low([state.clock for state in states.values()] or [(0.0, 0.0)])
         self.now = time.time() + usual
+        clocks = {name: state.clock for name, state in states.items()}
         self.ahead = {
-            name: state.clock[0] - usual
-            for name, state in states.items()
-            if abs(state.clock[0] - usual) > state.clock[1] + doubt + 0.2
+            name: ahead - usual
+            for name, (ahead, own_doubt) in clocks.items()
+            if abs(ahead - usual) > own_doubt + doubt + 0.2
         }
         self.members = {name: state.member for name, state in states.items() if state.member}
         self.promotions = promotions.merge(

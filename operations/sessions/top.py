@@ -51,7 +51,8 @@ def show_queries(cluster: Cluster, name: str, query_id: int | None) -> None:
     """Print the queries that have taken the most time on a member, or one of them in full."""
     output = _run(cluster, name, "queries.sql", f"--set=id={'' if query_id is None else query_id}")
     if obstacle := OBSTACLES.get(output.rpartition("\n")[2]):
-        raise ClusterError(obstacle[0].format(name), obstacle[1])
+        problem, hint = obstacle
+        raise ClusterError(problem.format(name), hint)
     click.echo(output)
 
 

@@ -23,8 +23,9 @@ def differences(move: Move) -> Iterator[str]:
     database = database.model_copy(update={"owner": copy["owner"]})  # also before a deploy
     before, after = map(catalog.privileges, sessions)
     yield from of_objects(before, after, source, database)
-    old = {role["name"]: role for role in catalog.roles(sessions[0], move.state.new_roles)}
-    new = {role["name"]: role for role in catalog.roles(sessions[1], old)}
+    source_session, copy_session = sessions
+    old = {role["name"]: role for role in catalog.roles(source_session, move.state.new_roles)}
+    new = {role["name"]: role for role in catalog.roles(copy_session, old)}
     yield from _of_database(source, copy, {*old, *move.state.new_roles} - database.roles)
     shared = {*source["roles"]} & {*copy["roles"]}
     for name in sorted((old.keys() & new.keys()) - RESERVED_ROLES):

@@ -119,14 +119,14 @@ class Comparison:
 
     def differences(self, results: Sequence[Result]) -> list[str]:
         """Return a line for each of the first tables that differ."""
+
+        def difference(written: int, copied: int) -> str:
+            if written == copied:
+                return f"{count(written, 'row')} on both sides, but the checksums differ"
+            return f"{count(written, 'row')} in {self.writer}, {copied:,} in {self.follower}"
+
         lines = [
-            f"{some([str(result.table)])}: "
-            + (
-                f"{count(result.rows[0], 'row')} on both sides, but the checksums differ"
-                if result.rows[0] == result.rows[1]
-                else f"{count(result.rows[0], 'row')} in {self.writer},"
-                f" {result.rows[1]:,} in {self.follower}"
-            )
+            f"{some([str(result.table)])}: {difference(*result.rows)}"
             for result in results
             if result.is_exact and not result.is_equal
         ]

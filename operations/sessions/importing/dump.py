@@ -34,7 +34,7 @@ def copy(move: Move) -> bool:
     ]
     tables += [LARGE_OBJECTS] if server["large_objects"] else []
     both = Comparison(move.source, move.copy)
-    differences = comparison.schemas(move)[1]
+    _, differences = comparison.schemas(move)
     results = [] if differences else both.tables(tables, is_live=False)
     source.run("COMMIT")
     if differences := differences or both.differences(results):

@@ -65,13 +65,15 @@ def _show_replication(move: Move) -> bool:
         _line("errors", "see the log of the source")
     elif error := subscription.last_error(move):
         _line("error", error)
-    show("The schemas differ:", comparison.schemas(move)[1])
+    _, differences = comparison.schemas(move)
+    show("The schemas differ:", differences)
     return False
 
 
 def _show_comparison(move: Move) -> bool:
     both = Comparison(move.writer, move.follower)
-    if differences := comparison.schemas(move)[1]:
+    _, differences = comparison.schemas(move)
+    if differences:
         show("The schemas differ:", differences)
         return False
     results = both.tables(catalog.replicated_tables(move.writer.session), is_live=True)
