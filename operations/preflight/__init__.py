@@ -57,6 +57,11 @@ def check() -> tuple[Node, list[Secrets]]:
 
     See `secrets_to_deploy`: there are several only if the run replaces the CA.
     """
+    if not run.has_started():  # it would continue after a failure
+        raise ClusterError(
+            "cannot run pgha's deploy.py without its config.py",
+            "Call deploy_cluster() in your own script instead: see docs/pyinfra.md.",
+        )
     options = run.options()
     if options.rotates or options.renew:
         require_secrets("there is nothing to rotate")

@@ -76,12 +76,12 @@ def enter_if_fit(more: More = lambda _: ()) -> Node | None:
 
 @report_errors()
 def _require_member(leaving: Sequence[Host]) -> None:
-    """Refuse a user's copy of deploy.py that runs without our config.py, or for another host."""
-    hint = "Call deploy_cluster() in your script instead: see docs/pyinfra.md."
-    if not run.has_started():
-        raise ClusterError("pgha's scripts cannot run without its config.py", hint)
+    """Refuse a user's copy of a script for a host outside the cluster. Ours leave those out."""
     if all(each.name != host.name for each in (*run.cluster().hosts, *leaving)):
-        raise ClusterError(f"{host.name} is in none of the groups {', '.join(GROUPS)}", hint)
+        raise ClusterError(
+            f"{host.name} is in none of the groups {', '.join(GROUPS)}",
+            "Leave it out with --exclude, or call deploy_cluster(): see docs/pyinfra.md.",
+        )
 
 
 @once
