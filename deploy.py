@@ -76,7 +76,7 @@ for secrets in host.loop(steps):  # only a new CA takes more than one step
         logins.check(node, secrets)
     if run.includes_phase("etcd") and run.includes_phase("patroni"):
         etcd.delete_old_users(node, secrets)  # every host has the new passwords by now
-    record.deploy(node, secrets)
+    record.save_settings(node, secrets)
 remove.end_abandoned(node)
-status.deploy(node, after_deploy=True)
+status.show(node, after_deploy=True)
 preview.report()
