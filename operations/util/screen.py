@@ -29,6 +29,7 @@ HEADING = "== "  # what the names of phases start with
 # In a user's own script, pyinfra puts this before the names of pgha's operations.
 PACKAGED = "pgha | "
 WAIT_FOR_ALL, OWN_STEPS = "Wait for all hosts", "own steps"
+COLUMNS = 31  # of a title and its time
 LOG_SECONDS = 15  # between the lines of a long step, without a terminal
 
 
@@ -42,17 +43,33 @@ class Line:
     began: float = field(default_factory=time.monotonic)
 
     def __str__(self) -> str:
-        seconds = duration(time.monotonic() - self.began)
-        return f"  {self.title:<24} {seconds:>6}  {self.detail}".rstrip()
+        """Return the line that stays. The time of a long title is in its column below it."""
+        if len(self.title) > self._room():
+            return f"  {self.title}\n{self._columns('')}"
+        return self._columns(self.title)
+
+    def running(self) -> str:
+        """Return a single line, which the next one can replace."""
+        room = self._room()
+        return self._columns(f"{self.title[: room - 1]}…" if self.title[room:] else self.title)
+
+    def _seconds(self) -> str:
+        return duration(time.monotonic() - self.began)
+
+    def _room(self) -> int:
+        return COLUMNS - len(self._seconds()) - 2
+
+    def _columns(self, title: str) -> str:
+        return f"  {title:<{self._room()}}  {self._seconds()}  {self.detail}".rstrip()
 
     def keep_drawing(self) -> None:
         while self.terminal.isatty():
             width = shutil.get_terminal_size().columns - 1
-            click.echo(f"{ERASE}{str(self)[:width]}", self.terminal, nl=False)
+            click.echo(f"{ERASE}{self.running()[:width]}", self.terminal, nl=False)
             gevent.sleep(REDRAW_SECONDS)
         while True:
             gevent.sleep(LOG_SECONDS)
-            click.echo(f"{self} …", self.terminal)
+            click.echo(f"{self.running()} …", self.terminal)
 
 
 @contextmanager
