@@ -47,6 +47,7 @@ class Task:
     + needs: the groups whose hosts must all answer. It continues without other hosts.
     + may_exclude: `--limit` and `--exclude` may leave out hosts that it needs
     + is_partial: it continues after a host has failed, and then exits with status 1
+    + answers: its output is what the user has asked for, so no line follows it
     + locks: it holds the cluster's lock, so no other run can change the cluster
     + runs_in: the states that do not prevent it
     + finishes: the procedure that it completes or takes back, which may have stopped the primary
@@ -62,6 +63,7 @@ class Task:
     needs: tuple[str, ...] = GROUPS
     may_exclude: bool = False
     is_partial: bool = False
+    answers: bool = False
     locks: bool = True
     runs_in: State = NONE
     finishes: State = NONE
@@ -82,23 +84,28 @@ def _harmless(name: str, script: str = "", options: str = "", **more: object) ->
     return Task(name, script, options, **row)  # type: ignore[arg-type]
 
 
+def _query(name: str, script: str = "", options: str = "", **more: object) -> Task:
+    """Return a harmless task that prints an answer."""
+    return _harmless(name, script, options, answers=True, **more)
+
+
 DEPLOYS = "phases replaced_hosts new_repository restarts new_data drop bootstrap rotate ca renew"
 TABLES = "target repository as_of tables database load"
 USUAL = REMOVAL | IMPORT
 # The members may be in any role, so these prevent no work on a single one.
 ROLES_ARE_FREE = USUAL | RESTORE | WAY_BACK | ADOPTION
 TASKS = {task.name: task for task in (
-    _harmless("status", "day2/status.py", is_partial=True),
-    _harmless("check", "verify.py", is_partial=True),
-    _harmless("drift", "day2/drift.py", DEPLOYS, is_partial=True, runs_in=USUAL | OUTAGES),
-    _harmless("logs"),
-    _harmless("why"),
-    _harmless("top"),
-    _harmless("live", uses=()),
-    _harmless("psql"),
-    _harmless("patronictl"),
-    _harmless("pgbackrest", uses=REPOSITORY, needs=REPOSITORY),
-    _harmless("password", "day2/show_secrets.py", "secret", argument="secret", uses=()),
+    _query("status", "day2/status.py", is_partial=True),
+    _query("check", "verify.py", is_partial=True),
+    _query("drift", "day2/drift.py", DEPLOYS, is_partial=True, runs_in=USUAL | OUTAGES),
+    _query("logs"),
+    _query("why"),
+    _query("top"),
+    _query("live", uses=()),
+    _query("psql"),
+    _query("patronictl"),
+    _query("pgbackrest", uses=REPOSITORY, needs=REPOSITORY),
+    _query("password", "day2/show_secrets.py", "secret", argument="secret", uses=()),
     _harmless("client-certificate", "day2/client_certificate.py", "role", argument="role", uses=()),
     _harmless("export-monitoring", "day2/export_monitoring.py", "into"),
 
@@ -135,9 +142,9 @@ TASKS = {task.name: task for task in (
          "tables", when="load", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY)),
     Task("restore-table --put-back", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY),
          site="writing"),
-    _harmless("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
-    _harmless("psql --at", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
-    _harmless("try", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
+    _query("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
+    _query("psql --at", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
+    _query("try", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     Task("restore", "day2/restore.py", "target repository as_of confirm", "target", needs=DATA,
          runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
     # Without a quorum, it can only cancel a restore that has stopped no member.
@@ -156,7 +163,7 @@ TASKS = {task.name: task for task in (
     Task("upgrade --undo", "day2/upgrade_undo.py", "confirm",
          needs=(), runs_in=USUAL | WAY_BACK | PAUSED | NO_PRIMARY, finishes=UPGRADE),
 
-    _harmless("import --status", uses=MEMBERS, runs_in=~NO_PRIMARY),
+    _query("import --status", uses=MEMBERS, runs_in=~NO_PRIMARY),
     Task("import", uses=MEMBERS, needs=(), locks=False,
          runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing"),
     Task("import --switch", uses=MEMBERS, needs=(),

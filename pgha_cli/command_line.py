@@ -5,24 +5,26 @@ import shlex
 import shutil
 import sys
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from getpass import getpass
 from gettext import gettext
 from pathlib import Path
 from typing import Any, Literal, get_args, get_origin
 
 import click
+from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
 from typing_extensions import override
 
 from operations import sessions
-from operations.util import manual
 from operations.util.connection import SUDO_PASSWORD
+from operations.util.failures import LastErrors, ProgramError
 from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.errors import ClusterError
 from pgha.settings.options import Options
-from pgha.tasks import TASKS
-from pgha_cli import folder, scripts
+from pgha.tasks import ANY, TASKS
+from pgha_cli import ending, folder, log, scripts
 
 F = Callable[..., Any]
 EXCLUDE = click.option(
@@ -75,7 +77,7 @@ ONLY_CLUSTER = click.option(
 
 
 class Commands(click.Group):
-    """All commands, by heading. Errors have a problem and a hint."""
+    """All commands, by heading. They all end alike."""
 
     @override
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -92,14 +94,19 @@ class Commands(click.Group):
                 formatter.write_dl(rows)
 
     @override
-    def invoke(self, ctx: click.Context) -> Any:
+    def invoke(self, ctx: click.Context) -> None:
         try:
-            return super().invoke(ctx)
+            super().invoke(ctx)
+        except SystemExit as end:
+            if end.code:
+                raise
         except KeyboardInterrupt:
             click.echo("interrupted\n    HINT: Run the same command again.", err=True)
             sys.exit(130)
         except (ClusterError, PyinfraError) as error:
-            raise click.ClickException(manual.with_commands(str(error))) from None
+            ending.fail(ending.describe(str(error)))
+            sys.exit(error.status if isinstance(error, ProgramError) else 1)
+        ending.succeed()
 
 
 SETTINGS = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
@@ -183,6 +190,10 @@ def program() -> str:
 
 def enter(task: str, confirms: bool = False) -> Cluster:
     """Return this cluster, if a task without a script may begin."""
+    logger.addHandler(LastErrors())
+    if TASKS[task].runs_in != ANY:  # the others, such as psql, print all that their program does
+        with suppress(OSError):  # a full disk here must not prevent a backup
+            log.start(inventory(), task)
     return sessions.enter(inventory(), task, confirms)
 
 

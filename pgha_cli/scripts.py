@@ -6,11 +6,9 @@ Its log goes to a file. The terminal gets the current phase, the result, and the
 import os
 import shlex
 import sys
-import time
 from collections.abc import Mapping, Sequence
 from contextlib import redirect_stderr
 from pathlib import Path
-from typing import TextIO
 
 import click
 import pyinfra
@@ -18,15 +16,12 @@ from pyinfra.api.output import set_echo, set_formatter
 from pyinfra_cli.cli import cli as pyinfra_command
 from pyinfra_cli.exceptions import UnexpectedMixin
 
-from operations.util import connection, manual
-from operations.util.failures import failures
+from operations.util.failures import LastErrors
 from operations.util.screen import Screen
-from pgha.text import count
-from pgha_cli import PROJECT
+from pgha_cli import PROJECT, ending, log
 from pyinfra_pgha import project
 from pyinfra_pgha import scripts as own_scripts
 
-KEPT_LOGS = 50
 WITH_OWN_STEPS = ("deploy.py", "day2/drift.py")
 
 
@@ -55,12 +50,12 @@ def run(
         command = ["pyinfra", os.path.relpath(inventory), script, *start, *arguments, *given]
         click.echo(shlex.join(command), err=True)
     files = _script_and_config(inventory.parent, script, has_own_steps)
-    log = _open_log(inventory, Path(script).stem)
     terminal = Screen(sys.stderr, confirms)
+    file = log.create(inventory, Path(script).stem)
     os.chdir(inventory.parent)
     _set_up_pyinfra()
     error, status = None, 0
-    with log, redirect_stderr(log):
+    with redirect_stderr(file):
         try:
             # A second process would start more slowly, and show its progress only in a log.
             pyinfra_command.main(
@@ -72,11 +67,10 @@ def run(
             error, status = failure, 1
         except SystemExit as end:
             status = int(end.code or 0)
-        problems = _problems(error) if status == 1 else []
+        text = ending.describe(_message(error)) if status == 1 else ""
     terminal.close()
-    if problems:
-        click.secho(manual.with_commands("\n".join(problems)), fg="red", err=True)
-        click.echo(f"The complete log: {log.name}", err=True)
+    if text:
+        ending.fail(text)
     sys.exit(status)
 
 
@@ -104,32 +98,11 @@ def _set_up_pyinfra() -> None:
     pyinfra.is_cli = True
     set_formatter(click.style)
     set_echo(click.echo)
+    pyinfra.logger.addHandler(LastErrors())
     os.environ["PYINFRA_PROGRESS"] = "off"
 
 
-def _problems(error: click.ClickException | None) -> list[str]:
-    """Return what went wrong: the hosts and their errors, or pyinfra's own message."""
+def _message(error: click.ClickException | None) -> str:
     if isinstance(error, UnexpectedMixin):
-        return [f"Error: {type(error.exception).__name__}: {error.exception}"]
-    found = failures() or ([error.message] if error else [])
-    # The run has already printed the names of the hosts that are down.
-    if not found and (down := connection.down()):
-        found = [f"{count(len(down), 'host')} did not answer"]
-    return [f"Error: {text}" for text in found or ["a host was lost"]]
-
-
-def state_folder(inventory: Path) -> Path:
-    """Return the folder for the logs of a cluster, which only this user can read."""
-    state = Path(os.environ.get("XDG_STATE_HOME") or Path.home() / ".local" / "state")
-    folder = state / "pgha" / inventory.parent.name
-    folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-    return folder
-
-
-def _open_log(inventory: Path, script: str) -> TextIO:
-    """Create the log of this run, and delete the oldest ones."""
-    folder = state_folder(inventory)
-    for old in sorted(folder.glob("*.log"))[:-KEPT_LOGS]:
-        old.unlink(missing_ok=True)
-    path = folder / f"{time.strftime('%Y%m%d-%H%M%S')}-{script}-{os.getpid()}.log"
-    return path.open("x", buffering=1)
+        return f"{type(error.exception).__name__}: {error.exception}"
+    return error.message if error else ""

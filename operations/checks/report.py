@@ -9,13 +9,14 @@ from typing import Any
 
 import click
 from pyinfra import host, state
-from pyinfra.api import OperationError
 
 from facts.services import LastError
 from operations import operation, run
 from operations.checks.result import Check, CheckResult, Readings, result
+from operations.util.failures import AGAIN, with_output
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
+from pgha.errors import ClusterError
 from pgha.text import wrapped
 
 COLORS = {"ok": "green", "failed": "red", "warning": "yellow", "skipped": "blue"}
@@ -52,8 +53,10 @@ def print_report(node: Node, checks: Sequence[Check], readings: Readings) -> Non
         is_json = cluster.verify.format == "json"
         lines = [document(cluster.general.name, results)] if is_json else table(results)
         run.report("\n".join(lines))
-        if any(outcome.status == "failed" for _, outcome in results):
-            raise OperationError(summary(results))
+        if failed := [(name, outcome) for name, outcome in results if outcome.status == "failed"]:
+            name, first = failed[0]  # it may be far above the end of the table
+            evidence = f"{name}: {first.evidence}".splitlines()
+            raise ClusterError(with_output(summary(results), evidence), first.hint or AGAIN)
     host.noop("health checks change nothing")
 
 

@@ -14,7 +14,7 @@ from facts.pgbackrest import PgbackrestInfo, Repository
 from operations import Commands, operation, run
 from operations.pgbackrest import claim, repositories, site, turns
 from operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS, private
-from operations.util import files, services, units
+from operations.util import failures, files, services, units
 from operations.util.errors import refuse_or_skip
 from operations.util.files import Directory, File
 from operations.util.reading import read
@@ -202,6 +202,7 @@ def create_stanza(node: Node) -> Commands:
         except ClusterError as error:  # the other repositories, HAProxy and monitoring can work
             run.report(f"\nERROR: {error}")
             run.exit_with(1)
+            failures.postponed().append(error)
 
 
 def _skip_unreadable(cluster: Cluster, info: Repository, hint: str) -> None:

@@ -2,9 +2,10 @@
 
 import os
 import shlex
+import signal
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -12,16 +13,18 @@ from typing import Any, NoReturn, TypeAlias
 
 import click
 import gevent
-from pyinfra import inventory
+from pyinfra import inventory, logger
 from pyinfra.api import Config, State
 from pyinfra.api.connect import connect_all, disconnect_all
 from pyinfra.context import ctx_config, ctx_host, ctx_inventory, ctx_state
 
+from facts import MARK, own_output
 from operations import preflight, run
 from operations.preflight import hosts
 from operations.util import connection, ssh
+from operations.util.failures import AGAIN, ProgramError
 from operations.util.patches import ASKPASS
-from operations.util.screen import Screen
+from operations.util.screen import Screen, begin
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
@@ -147,6 +150,7 @@ def start(name: str, words: Sequence[str], user: str = "postgres", **streams: An
     if name in _without_sudo or os.environ.get(connection.SUDO_PASSWORD):
         password = f"{connection.sudo_password(name)}\n"
         command = shlex.join(["sh", "-c", _sudo(words, user, f"{{ {ASKPASS}") + "; }"])
+    begin()
     process = subprocess.Popen(_ssh(name, command), stdin=subprocess.PIPE, **streams)
     if process.stdin and password:
         process.stdin.write(password.encode())
@@ -154,15 +158,40 @@ def start(name: str, words: Sequence[str], user: str = "postgres", **streams: An
     return process
 
 
+def output_of(
+    name: str, words: Sequence[str], user: str = "postgres", show: Callable[[str], object] = str
+) -> tuple[int, list[str]]:
+    """Run a program on a host, and return its status and its lines. They also go to the log.
+
+    + show: gets each line at once
+    """
+    marked = ["sh", "-c", f'echo {MARK}; exec "$@"', "sh", *words]
+    process: Any = start(name, marked, user, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    process.stdin.close()
+    lines = []
+    for raw in process.stdout:
+        lines.append(raw.decode(errors="replace").rstrip())
+        logger.info("%s: %s", name, lines[-1])
+        show(lines[-1])
+    return process.wait(), own_output(lines)
+
+
 def execute(name: str, words: Sequence[str], user: str = "postgres") -> NoReturn:
-    """Run a program on a host with this program's input, and exit with its status."""
+    """Run a program on a host with this program's input and output, and exit with its status."""
     sys.stdout.flush()
-    has_terminal, has_passed = sys.stdin.isatty() and sys.stdout.isatty(), preflight.survey().nodes
-    if not has_passed and (has_terminal or name not in _without_sudo):  # sudo can ask by itself
-        arguments = _ssh(name, _sudo(words, user), has_terminal)
-        os.execvp(arguments[0], arguments)  # noqa: S606  # a list, without a shell
-    # This process stays, since it may hold the lock.
-    sys.exit(_feed(start(name, words, user), "true" if has_passed else "cat"))
+    has_terminal = sys.stdin.isatty() and sys.stdout.isatty()
+    if has_terminal or name not in _without_sudo:  # sudo can ask by itself
+        begin()
+        process = subprocess.Popen(_ssh(name, _sudo(words, user), has_terminal))
+        for number in (signal.SIGINT, signal.SIGTERM):  # ssh must not outlast this process
+            signal.signal(number, lambda received, _: process.send_signal(received))
+        status = process.wait()
+    else:
+        status = _feed(start(name, words, user), "cat")
+    # ssh has the same status if a signal has ended the program, as in `pgha logs node1 | head`.
+    if status == ssh.NO_LOGIN and _try(name, "true", [])[0] == ssh.NO_LOGIN:
+        raise ProgramError(f"the connection to {name} was lost", [], AGAIN, status)
+    sys.exit(128 - status if status < 0 else status)
 
 
 def call(name: str, words: Sequence[str]) -> int:

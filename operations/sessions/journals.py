@@ -7,7 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from statistics import median_low
-from subprocess import DEVNULL, PIPE
+from subprocess import PIPE
 from typing import Any
 
 import gevent
@@ -64,14 +64,16 @@ class Journals:
     + now: by those other clocks
     + members: what each Patroni that answers reports about itself
     + promotions: all that are known, in order
+    + errors: what the shells that have ended have printed
     """
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, began = cluster, time.monotonic()
         first = sessions.find(cluster.hosts)  # which shows whether sudo needs a password
         self._login_seconds = LOGIN_SECONDS + 2 * (time.monotonic() - began)
+        self.errors: list[str] = []
         self.shells: dict[str, Any] = {
-            name: sessions.start(name, ["sh"], "root", stdout=PIPE, stderr=DEVNULL)
+            name: sessions.start(name, ["sh"], "root", stdout=PIPE, stderr=PIPE)
             for name in dict.fromkeys([first, *(host.name for host in cluster.hosts)])
         }
         states: dict[str, _State] = self._on_all(self._state)
@@ -147,12 +149,15 @@ class Journals:
 
     def _run(self, name: str, script: str) -> list[str]:
         shell, lines = self.shells[name], list[str]()
-        shell.stdin.write(f"{script}; echo; echo {END}\n".encode())
-        shell.stdin.flush()
+        with suppress(BrokenPipeError):  # its stderr has the reason
+            shell.stdin.write(f"{script}; echo; echo {END}\n".encode())
+            shell.stdin.flush()
         for line in shell.stdout:
             if (text := line.decode(errors="replace").rstrip()) == END:
                 return lines
             lines.append(text)
+        errors = shell.stderr.read().decode(errors="replace").splitlines()
+        self.errors += [f"{name}: {line}" for line in errors]
         raise ConnectionError(name)
 
     def _on_all(self, action: Callable[[str], Any]) -> dict[str, Any]:

@@ -15,6 +15,7 @@ import gevent
 
 from facts import MARK, USUAL
 from operations import sessions
+from operations.util.failures import AGAIN
 from operations.util.screen import Line
 from pgha.errors import ClusterError
 from pgha.postgres.session import GROUPS
@@ -26,7 +27,6 @@ CHUNK_BYTES = 1 << 16
 LOCK_TIMEOUT, DEADLOCK = "55P03", "40P01"  # SQLSTATE
 # Other sessions wait behind a lock that is not granted yet. Autovacuum gives way after a second.
 LOCK_SECONDS = 2
-AGAIN = "Remove the cause, and run the same command again."
 # Values look the same on both sides, and no user's function replaces one of PostgreSQL. The source
 # of an import has an unknown version, so its connection cannot have all options.
 VALUES = {

@@ -3,6 +3,8 @@
 import click
 
 from operations import pools, preflight, sessions
+from operations.util.failures import ProgramError, logged_by
+from operations.util.screen import step
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.text import listed, printable, some
@@ -18,13 +20,15 @@ def reconnect(cluster: Cluster, database: str) -> None:
                 f"there is no pool for database {printable(database)}",
                 f"These databases have pools: {some(sorted(known - {'pgbouncer'}), 20)}.",
             )
-    results = pools.reconnect(node, database)
+    with step("renew the pools"):
+        results = pools.reconnect(node, database)
     results = results or {proxy.name: False for proxy in cluster.haproxy_hosts}
     if done := [name for name, is_done in results.items() if is_done]:
         what = f"The pools of {printable(database)}" if database else "All pools"
         click.echo(f"{what} on {listed(done)} get new connections. Open transactions finish first.")
     if failed := [name for name in results if name not in done]:
-        raise ClusterError(
+        raise ProgramError(
             f"PgBouncer on {listed(failed)} does not answer",
+            [line for name in failed for line in logged_by(name, "pgbouncer")],
             'See "The pooled port does not answer" in docs/connecting.md.',
         )

@@ -1,19 +1,27 @@
 """`pgha restart` and `pgha reinit`: restart PostgreSQL on one member, or re-create its data."""
 
-import sys
 from contextlib import nullcontext
-from typing import NoReturn
 
+import click
+
+from facts.patroni import PatroniStatus
 from facts.pgbouncer import Checkpoint
 from operations import pools, preflight, sessions
+from operations.util.failures import AGAIN, ProgramError
 from operations.util.reading import read
-from operations.util.screen import confirm, warn
+from operations.util.screen import confirm, step, warn
+from operations.util.wait import within
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.safety import leader, promotable, without_copy
 
+RUNNING = ("running", "streaming", "in archive recovery")
+# The replay of WAL can take hours, so after this time, a member that is busy counts as a success.
+START_SECONDS = 60
+BUSY = ("creating replica", "starting")
 
-def restart(cluster: Cluster, name: str) -> NoReturn:
+
+def restart(cluster: Cluster, name: str) -> None:
     sessions.require_host(cluster, name, "postgres")
     node = sessions.member(name)
     members = preflight.survey().members
@@ -32,14 +40,17 @@ def restart(cluster: Cluster, name: str) -> NoReturn:
     member = next(each for each in members if each.name == name)
     if member.is_leader:
         read(Checkpoint, name, fresh=True, **node.server)
-    with pools.away_from(node, member, members) if member.is_healthy else nullcontext():
+    away = pools.away_from(node, member, members) if member.is_healthy else nullcontext()
+    with away, step(f"restart {name}"):
         words = ["patronictl", "restart", cluster.general.name, name, "--force"]
-        process = sessions.start(name, words)
-        process.communicate()
-    sys.exit(process.returncode)
+        status, output = sessions.output_of(name, words)
+    # Patroni has only stopped waiting then.
+    if not any("postgres is still starting" in line for line in output):
+        _require_success(f"could not restart PostgreSQL on {name}", name, status, output)
+    _wait_until_running(cluster, name, name)
 
 
-def reinit(cluster: Cluster, name: str) -> NoReturn:
+def reinit(cluster: Cluster, name: str) -> None:
     sessions.require_host(cluster, name, "postgres")
     primary = sessions.primary().name
     if name == primary:
@@ -49,7 +60,38 @@ def reinit(cluster: Cluster, name: str) -> NoReturn:
         )
     _check_replica(cluster, name)
     words = ["patronictl", "reinit", cluster.general.name, name, "--force", "--wait"]
-    sessions.execute(primary, words)
+    with step(f"re-create {name}"):
+        status, output = sessions.output_of(primary, words)
+    _require_success(f"could not re-create {name}", name, status, output)
+    _wait_until_running(cluster, name, primary)
+
+
+def _require_success(problem: str, name: str, status: int, output: list[str]) -> None:
+    """patronictl exits with 0 even if Patroni reports a failure."""
+    if status or any(line.startswith("Failed: ") for line in output):
+        messages = [line for line in output if not line.startswith(("+", "|"))]  # not its table
+        raise ProgramError(problem, messages, _hint(name), status or 1)
+
+
+def _wait_until_running(cluster: Cluster, name: str, source: str) -> None:
+    """Print the state of a member. patronictl also calls a copy complete that has failed."""
+    seen = []
+
+    def is_running() -> bool:
+        members = read(PatroniStatus, source, fresh=True, urls={name: cluster.rest_urls[name]})
+        seen.append(members[0].state if members else "unreachable")
+        return seen[-1] in RUNNING
+
+    with step("wait for PostgreSQL"):
+        has_started = within(is_running, START_SECONDS)
+    is_busy = seen[-1] in BUSY and not any("failed" in state for state in seen)
+    if not (has_started or is_busy):
+        raise ClusterError(f"PostgreSQL on {name} has not started", _hint(name))
+    click.echo(f"{name} is {seen[-1]}.")
+
+
+def _hint(name: str) -> str:
+    return f"`pgha logs {name}` shows more. {AGAIN}"
 
 
 def _check_replica(cluster: Cluster, name: str) -> None:

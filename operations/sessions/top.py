@@ -7,6 +7,7 @@ from subprocess import PIPE
 import click
 
 from operations import sessions
+from operations.util.failures import ProgramError
 from pgha import PROJECT
 from pgha.cluster import SOCKET_DIR, Cluster
 from pgha.errors import ClusterError
@@ -67,8 +68,9 @@ def _run(cluster: Cluster, name: str, script: str, *options: str) -> str:
         *SAFE, "psql", "-Xq", *_login(cluster), "--set=ON_ERROR_STOP=1", f"--set=width={width}",
         *options,
     ]  # fmt: skip
-    process = sessions.start(name, words, stdout=PIPE)
-    output, _ = process.communicate((PROJECT / "templates" / "top" / script).read_bytes())
+    process = sessions.start(name, words, stdout=PIPE, stderr=PIPE)
+    output, errors = process.communicate((PROJECT / "templates" / "top" / script).read_bytes())
     if process.returncode:
-        raise ClusterError(f"could not query PostgreSQL on {name}", "Look at `pgha status`.")
+        lines = errors.decode(errors="replace").splitlines()
+        raise ProgramError(f"could not query PostgreSQL on {name}", lines, "Look at `pgha status`.")
     return output.decode(errors="replace").rstrip()

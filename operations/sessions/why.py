@@ -10,6 +10,7 @@ import click
 
 from operations.sessions.journals import Journals
 from operations.util import manual
+from operations.util.failures import ProgramError
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.procedures.why.events import Event, Kind
@@ -26,8 +27,9 @@ def explain(cluster: Cluster, time: float | None) -> None:
     with closing(Journals(cluster)) as journals:
         promotions, members = journals.promotions, journals.members
         if not journals.shells.keys() & cluster.rest_urls:
-            raise ClusterError(
+            raise ProgramError(
                 "could not read the journal of any database host",
+                journals.errors,
                 "Try ssh to one as the deploying user, and `sudo journalctl` there.",
             )
         is_recent = promotions and journals.now - promotions[-1].at < cluster.patroni.ttl

@@ -1,34 +1,141 @@
-"""Why the operations of a run have failed."""
+"""Why a run has failed, in the words of the program that has failed."""
 
+import logging
 import re
+from collections.abc import Iterable, Iterator, Sequence
 
+import click
 from pyinfra import logger, state
+from pyinfra.api.operation import OperationMeta
+from typing_extensions import override
 
-from facts.services import RecentLog
+from facts import MARK
+from facts.services import LastError, RecentLog
+from operations import run
 from operations.util.reading import read_if_up
+from operations.util.run_state import per_run
 from operations.util.screen import hosts_of, operation_name
+from pgha.errors import ClusterError
 from pgha.systems.logs import excerpt, of_start
+from pgha.text import listed, printable
+
+AGAIN = "Remove the cause, and run the same command again."
+HINT = "\n    HINT: "
+MOST_LINES = 5  # of a program's output, in an error
+# PostgreSQL logs these shortly before a fatal error that says only which step has failed.
+REASON = re.compile(r"\bLOG: +(could not|invalid (?!record|magic)|unrecognized|syntax error).*")
+PROGRESS = re.compile(r" *[\d-]+ [\d:.]+ P\d+ +(INFO|DETAIL): ")  # of pgBackRest
+# What pyinfra and each fact print around the output of a command.
+FRAME = re.compile(rf"Error( \(ignored\))?: (executed|could not load fact)|{MARK}$")
+
+postponed = per_run(list[ClusterError])
+"""The errors after which this run has continued."""
+_last_errors: dict[str, list[str]] = {}
 
 
-def failures() -> list[str]:
-    """Return what failed on which host, with the first error and the last lines of the command."""
-    found = []
-    for identifier in state.get_op_order() if state.initialised else ():
+class ProgramError(ClusterError):
+    """A program on a host has failed. `pgha` exits with its status."""
+
+    def __init__(self, problem: str, output: Sequence[str], hint: str, status: int = 1) -> None:
+        self.status = status
+        for line in output:  # the message has only some of them
+            logger.info("%s", line)
+        super().__init__(with_output(problem, output), hint)
+
+
+class LastErrors(logging.Handler):
+    """Keeps the errors that pyinfra has logged last for each host. A failed read has no others."""
+
+    @override
+    def emit(self, record: logging.LogRecord) -> None:
+        line = re.match(r"\[(\S+)\] +(.*)", click.unstyle(record.getMessage()))
+        if not line:
+            return
+        name, text = line.groups()
+        if record.levelno < logging.WARNING:
+            _last_errors.pop(name, None)
+        elif not FRAME.match(text):
+            _last_errors.setdefault(name, []).append(text)
+
+
+def without_progress(output: Iterable[str]) -> list[str]:
+    return [line for line in output if not PROGRESS.match(line)]
+
+
+def with_output(problem: str, output: Sequence[str]) -> str:
+    """Return a problem with the first error and the last lines of a program."""
+    lines = excerpt([line.strip() for line in without_progress(output)])
+    if len(lines) > MOST_LINES:
+        lines = [*lines[:2], "…", *lines[-2:]]
+    return "\n    ".join([problem, *lines])
+
+
+def explained(message: str) -> str:
+    """Return the message that has ended this run, with the output of what has failed.
+
+    pyinfra's own messages, which have no hint, only count the hosts.
+    """
+    failed = {
+        name: (f"{name}: {title} failed", [*meta.stdout_lines, *meta.stderr_lines])
+        for name, title, meta in _completed()
+        if not meta.did_succeed()
+    }
+    if HINT in message and not failed:
+        problem, hint = message.rsplit(HINT, 1)
+        output = [line for name, lines in _last_errors.items() if name in problem for line in lines]
+        return message if "\n" in problem else str(ProgramError(problem, output, hint))
+    left = {member.name for member in state.failed_hosts & state.activated_hosts}
+    for name in sorted(left - run.unfit_hosts.keys()):
+        failed.setdefault(name, (f"could not read the state of {name}", []))
+    if not failed:
+        earlier = [*postponed(), *(ClusterError(*each) for each in run.unfit_hosts.values())]
+        return message or str(next(iter(earlier), ""))
+    name, *others = failed
+    problem, output = failed[name]
+    if others:
+        problem += f" (also failed: {listed(others)})"
+    output = _with_journal(name, output or _last_errors.get(name, []))
+    return str(ProgramError(problem, output, AGAIN))
+
+
+def _completed() -> Iterator[tuple[str, str, OperationMeta]]:
+    """Yield the host, the title and the result of each operation that has ended."""
+    for identifier in state.get_op_order():
         for member in hosts_of(identifier):
             meta = state.ops[member][identifier].operation_meta
-            if meta.is_complete() and not meta.did_succeed():
-                output = _cause(member.name, [*meta.stdout_lines, *meta.stderr_lines])
-                lines = [f"{member.name}: {operation_name(identifier)} failed", *output]
-                found.append("\n    ".join(lines))
-    return found
+            if meta.is_complete():
+                yield member.name, operation_name(identifier), meta
 
 
-def _cause(name: str, output: list[str]) -> list[str]:
+def of_requests() -> list[str]:
+    """Return the errors of requests whose result only a later step judges, such as a switchover."""
+    return [
+        f"{name}: {line}"
+        for name, _, meta in _completed()
+        for line in meta.stderr_lines
+        if meta.did_succeed() and line.startswith("curl: (")
+    ]
+
+
+def _with_journal(name: str, output: list[str]) -> list[str]:
     """Add the journal of a service that did not start, since systemctl does not say why."""
     job = re.search(r"^Job for (\S+) failed.*", "\n".join(output), re.MULTILINE)
-    journal = read_if_up(RecentLog, name, unit=job[1]) if job else None
+    journal = read_if_up(RecentLog, name, unit=job[1], _ignore_errors=True) if job else None
     if not (job and journal):
-        return excerpt(output)
+        return output
     for line in journal:
         logger.error("%s: %s", name, line)
-    return [*excerpt(of_start(journal)), job[0]]
+    return [*of_start(journal), job[0]]
+
+
+def logged_by(name: str, unit: str) -> list[str]:
+    """Return the last error of a service in the last minute, with the lines that explain it."""
+    cause = read_if_up(LastError, name, fresh=True, unit=unit, seconds=60, _ignore_errors=True)
+    if not cause:
+        return []
+    journal = read_if_up(RecentLog, name, fresh=True, unit=unit, _ignore_errors=True) or []
+    before, _, after = "\n".join(journal).rpartition(cause.problem)
+    reasons = [reason[0] for reason in map(REASON.search, before.splitlines()[-4:]) if reason]
+    detail = re.match(r"\n.*\b(DETAIL: .*)", after)
+    lines = [*reasons[-1:], cause.problem, *(detail.groups() if detail else ())]
+    return [f"{name} has logged: {printable(line.removeprefix('LOG:').strip())}" for line in lines]

@@ -75,6 +75,7 @@ class Line:
 @contextmanager
 def step(title: str) -> Iterator[Line]:
     """Show a step with its time while it runs, and leave its line when it has ended."""
+    begin()
     line = Line(title, terminal())
     timer = gevent.spawn(line.keep_drawing)
     try:
@@ -88,11 +89,13 @@ class Screen(BaseStateCallback):
     """A terminal that shows the current phase. It is one of pyinfra's callback handlers.
 
     + confirms: asks before sessions end or data is lost
+    + has_begun: the task has passed its checks, so an error is no refusal
     """
 
     def __init__(self, terminal: TextIO, confirms: bool = False) -> None:
         self.terminal, self.confirms = terminal, confirms
         self._line = Line("read the hosts", terminal)
+        self.has_begun = False
         self._has_phases = False
         self._operations: list[str] = []  # of the current phase
         self._timer: Any = None
@@ -106,6 +109,7 @@ class Screen(BaseStateCallback):
 
     @override
     def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
+        self.has_begun = True
         name, self._line.detail = operation_name(op_hash), ""
         if name == WAIT_FOR_ALL:
             return
@@ -165,6 +169,11 @@ def current() -> Screen | None:
     """Return the screen of this run, or None if pyinfra prints its log."""
     handlers = getattr(state, "callback_handlers", ())
     return next((each for each in handlers if isinstance(each, Screen)), None)
+
+
+def begin() -> None:
+    if screen := current():
+        screen.has_begun = True
 
 
 def clear() -> None:

@@ -9,17 +9,16 @@ from time import time
 
 import click
 
-from operations import sessions
-from operations.pgbackrest import place, repositories
 from operations.procedures.restore.source import own_repository
 from operations.sessions import accidents, put_back
+from operations.sessions.backup import take
 from pgha.errors import ClusterError
 from pgha.procedures.restore import names
 from pgha.procedures.restore.accidents import local, parse_moment
 from pgha.procedures.restore.targets import parse_target
 from pgha.settings.repositories import MAIN
 from pgha.tasks import option
-from pgha_cli import scripts
+from pgha_cli import log
 from pgha_cli.command_line import YES, command, enter, inventory, options, program, run
 
 HEADING = "Backups"
@@ -45,17 +44,7 @@ def backup(kind: str, repository: str | None) -> None:
     \b
         pgha backup full
     """
-    cluster = enter("backup")
-    known = {each.name: each for each in repositories.by_number(cluster).values()}
-    if (repository or MAIN) not in known:
-        raise ClusterError(
-            f"there is no repository {repository}", f"Repositories are {', '.join(known)}."
-        )
-    unit = f"{repositories.service_name(known[repository or MAIN])}@{kind}.service"
-    # The journal has pgBackRest's progress.
-    follow = f"journalctl -q -o cat -n 0 -f -u {unit} & systemctl start {unit}; status=$?"
-    words = ["sh", "-c", f"{follow}; sleep 1; kill $!; exit $status"]
-    sessions.execute(place.name(cluster), words, "root")
+    take(enter("backup"), kind, repository or MAIN)
 
 
 @command(HEADING, "accidents")
@@ -183,7 +172,7 @@ def restore_table(
     if puts_back or lost_rows or (load and not tables):
         moment, tables = parse_target(target), names.split(tables)
         cluster = enter("restore-table --put-back", not yes)
-        name, folder = database or cluster.app.database, scripts.state_folder(inventory())
+        name, folder = database or cluster.app.database, log.state_folder(inventory())
         request = put_back.Request(moment, name, tables, lost_rows, puts_back, folder)
         put_back.restore(own_repository(cluster, repository, as_of), request)
     else:

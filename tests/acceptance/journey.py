@@ -65,8 +65,9 @@ class Journey:
         done = self.attempt(*arguments)
         self.output += f"$ pgha {shlex.join(arguments)}\n{done.stdout}{done.stderr}"
         if done.returncode:
-            errors = re.findall(r"(?im)^error: +(.+)", done.stderr)
-            errors += re.findall(r" ERROR: +(.+)", done.stdout + done.stderr)  # of pgBackRest
+            errors = re.findall(r"(?m)^ +ERROR: +(.+)", done.stderr)  # of pgBackRest, in a backup
+            errors += re.findall(r"(?im)^error: +(.+)", done.stderr)
+            errors += re.findall(r" ERROR: +(.+)", done.stdout + done.stderr)
             raise Failed(errors[0] if errors else f"exit status {done.returncode}")
         return done.stdout
 

@@ -5,6 +5,7 @@ and `make test-matrix` runs all cells.
 """
 
 import os
+import re
 from dataclasses import replace
 from itertools import cycle, product
 from pathlib import Path
@@ -45,6 +46,8 @@ def test_a_task_works_or_is_refused_before_any_change(
         return
     assert run.code == (1 if given.down and use.misses_hosts else use.code), run.output
     assert bool(changes) == use.changes
+    is_done = re.search(r"^Done in \d[\w ]+\.\n\Z", run.stderr, re.MULTILINE)
+    assert bool(is_done) == (run.code == 0 and not task.answers), run.stderr
     if given.groups & {*task.uses} and (task.script or task.runs_in != ~NONE):
         assert given.down in run.output, "it names the host that it does without"
     if name in ("restart", "reinit", "switchover"):

@@ -20,7 +20,7 @@ COMMANDS = {
     "switchover -y": "Leader",
     "psql -Atc TABLE/**/pg_am": "btree",
     "logs node1 -n 50": "node1",
-    "backup incr": "completed successfully",
+    "backup incr": "is in repository main",
     "import --status": "there is no import",
 }
 

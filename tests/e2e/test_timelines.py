@@ -50,7 +50,8 @@ def test_a_later_table_returns_from_a_later_backup():
 
 
 def test_the_commands_of_the_check_remove_it():
-    commands = re.findall(r"pgha (pgbackrest .* repo-rm .*)", pgha("check", status=1))
+    table = pgha("check", status=1).partition("\nError: ")[0]  # the error repeats a hint
+    commands = re.findall(r"pgha (pgbackrest .* repo-rm .*)", table)
     assert len(commands) == 2
     for command in commands:
         pgha(*command.split())

@@ -1,6 +1,10 @@
 """How `pgha` finds a host, and runs a program there."""
 
+import shlex
+import signal
 import subprocess
+import sys
+from pathlib import Path
 
 import gevent.subprocess
 import pytest
@@ -8,7 +12,7 @@ import pytest
 from operations import sessions
 from operations.util import connection
 from pgha.errors import ClusterError
-from tests.support.clusters import cluster_with
+from tests.support.clusters import ROOT, cluster_with
 
 MEMBERS = cluster_with().postgres_members
 
@@ -39,3 +43,26 @@ def test_the_password_for_sudo_is_in_no_command_line(monkeypatch) -> None:
     process = sessions.start("node1", ["psql"], stdout=subprocess.PIPE)
     command, stdin = process.communicate(b"SELECT")[0].split(b"\n", 1)
     assert (b"s3cret" in command, stdin) == (False, b"s3cret\nSELECT")
+
+
+def test_the_banner_of_a_login_is_no_part_of_the_output(monkeypatch) -> None:
+    monkeypatch.setattr(sessions, "_sudo", lambda words, _: shlex.join(words))
+    monkeypatch.setattr(sessions, "_ssh", lambda _, line: ["sh", "-c", f"echo Welcome; {line}"])
+    program = ["sh", "-c", "echo failed >&2; exit 3"]
+    assert sessions.output_of("node1", program) == (3, ["failed"])
+
+
+def test_a_signal_for_pgha_also_ends_ssh() -> None:
+    is_handled = "grep -q '^SigCgt:.*[4-7c-f]...$' /proc/$PPID/status"  # the bit of SIGTERM
+    wait = f"for _ in $(seq 3000); do {is_handled} && break; sleep 0.01; done"
+    ssh = ["sh", "-c", f"{wait}; echo $$; exec sleep 60"]
+    script = (
+        "import pyinfra_cli; from operations import sessions;"
+        f" sessions._ssh = lambda *_: {ssh}; sessions.execute('node1', [])"
+    )
+    with subprocess.Popen([sys.executable, "-c", script], cwd=ROOT, stdout=subprocess.PIPE) as pgha:
+        assert pgha.stdout
+        child = int(pgha.stdout.readline())
+        pgha.terminate()
+        assert pgha.wait() == 128 + signal.SIGTERM
+    assert not Path(f"/proc/{child}").exists()

@@ -16,6 +16,7 @@ from operations.pgbackrest.restore_test import RESTORE_TEST
 from operations.procedures.restore.source import BackupSource
 from operations.procedures.restore.tables import HINT, Recovery, recovery_to
 from operations.sessions.psql import Session, SessionError, Tools
+from operations.util.failures import ProgramError
 from operations.util.screen import Line, step, tell
 from pgha import PROJECT
 from pgha.cluster import SOCKET_DIR, Node
@@ -28,7 +29,6 @@ from pgha.text import size, some
 
 READY = "the copy is ready"
 UNQUALIFIED = r'(function [^.(]+\(.*|(relation|type) "[^.]+"|operator) does not exist'
-LAST_LINES = 10  # of a restore that has failed
 
 
 def sql(name: str) -> str:
@@ -157,8 +157,8 @@ def wait_until_ready(process: Any, copy: Database, recovery: Recovery, title: st
             f"{host} has the scripts of an earlier version of pgha",
             "Run `pgha deploy --phases pgbackrest` first.",
         )
-    reason = own_output(lines)[-LAST_LINES:] or [process.stderr.read().decode(errors="replace")]
-    raise ClusterError("\n    ".join([f"could not restore a copy on {host}", *reason]), HINT)
+    output = own_output(lines) or process.stderr.read().decode(errors="replace").splitlines()
+    raise ProgramError(f"could not restore a copy on {host}", output, HINT)
 
 
 def prepare(copy: Database) -> None:

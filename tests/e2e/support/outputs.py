@@ -67,6 +67,7 @@ def as_example(output: str, shift: timedelta, names: dict[str, str]) -> str:
 
 
 def shortened(output: str) -> str:
+    output = re.sub(r"(?m)^Done in .*\n?", "", output)  # the page says how long it takes
     output = re.sub(rf"(?m)^(({REPEATED}|{GAP})\n+)+", f"{GAP}\n", output + "\n")
     lines = [line.rstrip() for line in output.strip("\n").splitlines()]
     if len(lines) > MOST_LINES:

@@ -1,0 +1,166 @@
+"""The last lines of every command.
+
+A failure ends with its cause, a hint, the state of the cluster, and the name of the log. Together,
+they have at most ten lines.
+"""
+
+import time
+import traceback
+
+import click
+import gevent
+from pyinfra import inventory, logger, state
+from pyinfra.api.exceptions import ConnectError
+
+from facts.patroni import PatroniStatus
+from facts.unfinished import OpenImports, Unfinished
+from operations import preflight, run
+from operations.util import connection, failures, manual, screen
+from operations.util.failures import AGAIN, HINT
+from operations.util.reading import read, read_if_up
+from pgha.procedures import states
+from pgha.procedures.states import Condition, Work
+from pgha.safety import PatroniMember, leader
+from pgha.text import count, duration, listed
+from pgha_cli import log
+
+ANSWER_SECONDS = 10
+MOST_DETAILS = 6  # of the ten lines
+
+_began = time.monotonic()
+
+
+def succeed() -> None:
+    """Print the last line of a task, unless its output is what the user has asked for."""
+    if run.command_line and not (run.task().answers or run.is_preview()):
+        click.echo(f"Done in {duration(time.monotonic() - _began)}.", err=True)
+
+
+def fail(text: str) -> None:
+    """Print what `describe` has returned."""
+    if terminal := screen.current():
+        terminal.close()
+    click.secho(manual.with_commands(text), fg="red", err=True)
+    if name := log.finish(text):
+        click.echo(f"The complete log: {name}", err=True)
+
+
+def describe(message: str) -> str:
+    """Return the error that has ended this run. Unless it is a refusal, look at the hosts again.
+
+    + message: "" if the run has reached its end, but without some of its hosts or work
+    """
+    terminal = screen.current()
+    if not terminal:
+        return f"Error: {message}"
+    cause = failures.explained(message)
+    is_refusal = cause == message and not (terminal.has_begun or state.failed_hosts)
+    if is_refusal or not run.task().uses:
+        return f"Error: {cause}"
+    try:
+        return _with_state(cause)
+    except Exception:  # whatever the hosts answer now, it must not hide the first error
+        logger.info(traceback.format_exc())
+        return f"Error: {cause}"
+
+
+def _with_state(cause: str) -> str:
+    state.pool.kill()  # pyinfra may still be preparing the other hosts
+    known = {*connection.down()} if cause else set()
+    cause = cause or f"{count(len(connection.down()), 'host')} did not answer"
+    problem, hint = cause.rsplit(HINT, 1) if HINT in cause else (cause, AGAIN)
+    members, conditions = _look()
+    lost = [name for name in connection.down() if name not in known]
+    causes = [f"{name} does not answer: {connection.down()[name]}" for name in lost]
+    causes += [*failures.of_requests(), *_member_errors(members, problem)]
+    advice = _advice(hint, lost, conditions)
+    return f"{_error(problem, causes)}{HINT}{advice}\n{_state(members, conditions)}"
+
+
+def _look() -> tuple[list[PatroniMember], list[Condition]]:
+    """Return the members and the unfinished work. Hosts that do not answer now count as down."""
+    cluster, nodes = run.cluster(), preflight.survey().nodes
+    names = [each.name for each in inventory if state.is_host_in_limit(each)]
+    reads = {name: gevent.spawn(_work, name) for name in names if name not in connection.down()}
+    work = {name: found for name, each in reads.items() if (found := each.get())}
+    conditions, members = states.of_hosts(work), None
+    # A host that was never deployed has no CA, so it could not query the others.
+    sources = sorted(work.keys() & cluster.rest_urls, key=lambda name: (not work[name].cas, name))
+    for source in sources[:1]:
+        with gevent.Timeout(2 * ANSWER_SECONDS, False):
+            arguments = {"urls": cluster.rest_urls, "_sudo": False, "_ignore_errors": True}
+            members = read_if_up(PatroniStatus, source, True, **arguments)
+            if source in nodes:
+                arguments = {"cluster": cluster.general.name, "port": cluster.postgresql.port}
+                imports = read_if_up(OpenImports, source, True, _ignore_errors=True, **arguments)
+                conditions += states.of_imports(imports or {})
+    return members or [], conditions
+
+
+def _work(name: str) -> Work | None:
+    """Log in to a host again, and return what procedures have left there."""
+    host, node = inventory.get_host(name), preflight.survey().nodes.get(name)
+    host.connected = False  # a lost connection still looks open
+    try:
+        with gevent.Timeout(ANSWER_SECONDS, ConnectError(f"no answer in {ANSWER_SECONDS} s")):
+            host.connect(show_errors=False, raise_exceptions=True)
+            if not node:  # without the entrance, sudo may lack its password
+                return Work()
+            data_dir = node.cluster.postgresql.data_dir
+            work = read(Unfinished, name, fresh=True, data_dir=data_dir, _ignore_errors=True)
+            return work or Work()
+    except ConnectError as error:
+        connection.give_up(host, str(error))
+        return None
+
+
+def _member_errors(members: list[PatroniMember], problem: str) -> list[str]:
+    """Return what the members that do not work have logged, unless the problem says it already.
+
+    If the problem has no output of a program, the members that it names may know more, too.
+    """
+    readable = preflight.survey().nodes.keys() - connection.down()
+    lines = []
+    with gevent.Timeout(ANSWER_SECONDS, False):
+        for member in members:
+            is_named = member.name in problem and "\n" not in problem
+            if member.name in readable and (is_named or not member.is_healthy):
+                lines += failures.logged_by(member.name, "patroni")
+    return [line for line in lines if line.partition(": ")[2] not in problem]
+
+
+def _error(problem: str, causes: list[str]) -> str:
+    """Return a problem with as many causes as there is room for.
+
+    A long report, such as that of pg_upgrade, comes first. The problem repeats its main lines.
+    """
+    headline, *lines = problem.splitlines()
+    details = failures.without_progress(lines)
+    report = details if len(details) > failures.MOST_LINES else []
+    if report:
+        details = failures.with_output(headline, report).splitlines()[1:]
+    details += [f"    {cause}" for cause in causes]
+    return "\n".join([*report, f"Error: {headline}", *details[:MOST_DETAILS]])
+
+
+def _advice(hint: str, lost: list[str], conditions: list[Condition]) -> str:
+    """Return a hint with what a lost host, or this task's unfinished work, needs."""
+    if lost:
+        then = "Then run the same command again." if AGAIN in hint else hint
+        hint = f"Bring {listed(lost)} back, or see docs/hosts.md to replace a host. {then}"
+    return " ".join([hint, *(each.hint for each in conditions if each.state & run.task().finishes)])
+
+
+def _state(members: list[PatroniMember], conditions: list[Condition]) -> str:
+    hosts = {member.name: member.state for member in members}
+    notes = [condition.problem for condition in conditions]
+    if primary := leader(members):
+        # The leader of a site that follows only replays.
+        hosts[primary.name] = "leader" if primary.replayed else "primary"
+    elif members:
+        notes.insert(0, "Patroni reports no primary")
+    if any(member.is_paused for member in members):
+        notes.append("Patroni is paused")
+    hosts |= dict.fromkeys(connection.down(), "down")
+    summary = ", ".join(f"{name} {word}" for name, word in hosts.items())
+    return "; ".join([f"State: {summary or 'this run has read no database host'}", *notes])
