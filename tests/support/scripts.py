@@ -78,7 +78,8 @@ def simulate(script: str, *arguments: str, secrets: Path, **state: Any) -> Run:
 
 def simulate_pgha(*arguments: str, folder: Path, settings: dict[str, Any], **state: Any) -> Run:
     """Run `pgha` in a folder with a secrets file. It logs the commands to the file `changes`."""
-    (folder / "inventory.py").write_text((ROOT / "tests/inventories/running.py").read_text())
+    hosts = ROOT / "tests/inventories" / ("failing.py" if "task" in state else "running.py")
+    (folder / "inventory.py").write_text(hosts.read_text())
     (folder / "group_data").mkdir(exist_ok=True)
     lines = (f"{name} = {value!r}\n" for name, value in settings.items())
     (folder / "group_data" / "all.py").write_text("".join(lines))

@@ -74,6 +74,7 @@ class Simulation:
     + log: the file that gets a line for each command that changes a host
     + reads: the file that gets a line for each command that reads a host. With it, the checks run
     + history: the file that gets the state after each command, as a killed run would leave it
+    + runs_sessions: the tasks that talk to PostgreSQL run their own code, which gets no answer
     + site: "follows" or "writes" with another site, "alone" if that is lost, "" without one
     """
 
@@ -98,6 +99,7 @@ class Simulation:
     log: str = os.devnull
     reads: str = ""
     history: str = ""
+    runs_sessions: bool = False
     # By host, what commands have done: replaced programs, and the steps of a restore.
     outdated: dict[str, list[str]] = field(default_factory=dict)
     plans: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -375,7 +377,7 @@ class Simulation:
             self.moved[host] = [old[1]]
 
 
-def install(description: str, kind: type[Simulation] = Simulation) -> None:
+def install(description: str, kind: type[Simulation] = Simulation) -> Simulation:
     """Let this process use a simulation, whose state is given as JSON."""
     simulation = kind(**json.loads(description))
     _answer_facts(simulation)
@@ -409,7 +411,11 @@ def install(description: str, kind: type[Simulation] = Simulation) -> None:
         _log_reads(Path(simulation.reads))
     else:
         checks.CHECKS, vars(reads)["of_the_checks"] = (), lambda _: []
-    _replace_sessions(simulation)
+    sessions._ssh = simulation.ssh  # type: ignore[assignment]
+    tool.check = lambda *_: None
+    if not simulation.runs_sessions:
+        _replace_sessions(simulation)
+    return simulation
 
 
 def _replace_sessions(simulation: Simulation) -> None:
@@ -419,11 +425,10 @@ def _replace_sessions(simulation: Simulation) -> None:
         simulation.note(simulation.primary, "SQL")
         return 0
 
-    sessions._ssh = simulation.ssh  # type: ignore[assignment]
     for name in ("begin", "show", "move_writes", "finish"):
         setattr(actions, name, note)
     accidents.show = put_back.restore = note  # type: ignore[assignment]
-    look.psql, tool.check = note, note  # type: ignore[assignment]
+    look.psql = note  # type: ignore[assignment]
     migration.measure = lambda *_: Report("app", note(), [])
     vars(looking)["explain"] = note
     drill._run_trials = lambda *_: note() or []
