@@ -80,7 +80,9 @@ def _with_state(cause: str) -> str:
 def _look() -> tuple[list[PatroniMember], list[Condition]]:
     """Return the members and the unfinished work. Hosts that do not answer now count as down."""
     cluster, nodes = run.cluster(), preflight.survey().nodes
-    names = [each.name for each in inventory if state.is_host_in_limit(each)]
+    # A task without a script has no limit, but must not connect to hosts outside the cluster.
+    ours = {*(each.name for each in cluster.hosts), *nodes, *run.other_hosts()}
+    names = [each.name for each in inventory if each.name in ours and state.is_host_in_limit(each)]
     reads = {name: gevent.spawn(_work, name) for name in names if name not in connection.down()}
     work = {name: found for name, each in reads.items() if (found := each.get())}
     conditions, members = states.of_hosts(work), None

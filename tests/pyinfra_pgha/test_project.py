@@ -255,6 +255,15 @@ def test_what_was_read_before_an_own_step_is_read_again(project):
     assert reads("server.shell('true')\n") > reads("server.shell('true', _if=lambda: False)\n")
 
 
+def test_the_end_of_a_failed_task_looks_at_no_other_host(project):
+    inventory = (project.path / "inventory.py").read_text()
+    project.write("inventory.py", inventory.replace("running as _running", "failing as _running"))
+    run = project.pgha(
+        CALL, "top", "@fake/node3", "--queries", task="top", web="@fake/node5", down=["node5"]
+    )
+    assert ("State: " in run.stderr, "node5" in run.stderr) == (True, False), run.stderr
+
+
 def test_pgha_leaves_out_a_script_that_does_not_call_it(project):
     run = project.pgha(f"open('ran', 'w')\n# {CALL}", "deploy", "-y")
     assert (run.code, "so it is left out" in run.stderr) == (0, True)
