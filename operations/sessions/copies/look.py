@@ -11,6 +11,10 @@ from operations.sessions.copies import server, tunnel
 from operations.util.screen import tell
 from pgha.postgres.session import OLDEST, options
 from pgha.procedures.restore.targets import Target
+from pgha.text import some
+
+UNLOGGED = """SELECT regexp_replace(oid::regclass::text, '^public[.]', '') AS name FROM pg_class
+WHERE relpersistence = 'u' AND relkind = 'r' ORDER BY 1"""
 
 
 def psql(source: BackupSource, target: Target, name: str, arguments: Sequence[str]) -> int:
@@ -19,6 +23,8 @@ def psql(source: BackupSource, target: Target, name: str, arguments: Sequence[st
     read_only = options(OLDEST, "limits", default_transaction_read_only="on")
     with server.running(source, target, name) as copy:
         tell(f"This is a read-only copy ({target}). It is removed when the session ends.")
+        if unlogged := [row["name"] for row in copy.session.rows(UNLOGGED)]:
+            tell(f"Warning: unlogged tables are empty on a copy: {some(unlogged, 20)}.")
         signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C only cancels a query
         if shutil.which("psql"):
             with tunnel.listen() as listener, tunnel.serving(copy, listener):

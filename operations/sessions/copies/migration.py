@@ -4,50 +4,53 @@ import codecs
 import json
 import subprocess
 from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 
 from operations import sessions
 from operations.procedures.restore.source import BackupSource
 from operations.sessions.copies import server
-from operations.sessions.put_back.copy import Database
+from operations.sessions.psql import LOCK_TIMEOUT, SessionError
+from operations.sessions.put_back.copy import Database, prepare
 from operations.util.screen import step
 from pgha import PROJECT
 from pgha.errors import ClusterError
 from pgha.procedures.migration import log
 from pgha.procedures.migration.report import Report
 from pgha.procedures.restore.targets import Target
+from pgha.sql import literal, name_of
+from pgha.text import printable
 
 Migration = Callable[[Database, str], int]
 """Runs on a copy as a role, and returns an exit status."""
 
 OWNER = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = current_database()"
-# An exclusive lock of an index blocks each query of its table.
+MOST_DATABASES = 10  # each needs a session and its samples
+DATABASES = """
+SELECT datname AS name, has_database_privilege({role}, oid, 'CONNECT') AS is_open FROM pg_database
+WHERE datallowconn AND datconnlimit <> -2 AND NOT datistemplate AND datname <> current_database()
+ORDER BY is_open DESC, datname <> 'postgres', pg_get_userbyid(datdba) <> {role}, datname
+"""
+OBSERVE = f"CALL pg_temp.pgha_observe(:'first', :'first_multi', {literal(log.VERSIONS)})"
+# A dropped table has no statistics.
 RELATIONS = """
-SELECT c.oid::bigint, relname AS own_name, indrelid IS NOT NULL AS is_index,
-    regexp_replace(coalesce(indrelid, c.oid)::regclass::text, '^public[.]', '') AS name,
-    pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid) AS changed_rows
-FROM pg_class c LEFT JOIN pg_index ON indexrelid = c.oid
-WHERE c.oid >= 16384 AND relkind NOT IN ('S', 'c') AND relnamespace <> 'pg_toast'::regnamespace
+SELECT oid::bigint, own_name, kind, tables, is_new, rows, is_unlogged,
+    coalesce(seq_scan + coalesce(idx_scan, 0) + n_tup_ins > 0, true) AS was_read
+FROM pgha_known LEFT JOIN pg_stat_all_tables ON relid = oid
 """
 
 
 def measure(source: BackupSource, name: str, migration: Migration, is_confined: bool) -> Report:
-    with server.running(source, Target("latest"), name) as copy:
-        session, observer = copy.session, copy.other(name).session
-        owner, relations = session.value(OWNER), session.rows(RELATIONS)
-        observer.run(f"{server.OWN};\n{(PROJECT / 'templates/copies/observe.sql').read_text()}")
-        observer.send("CALL pgha_observe()")
-        status = migration(copy, owner)
+    with server.running(source, Target("latest"), name) as copy, ExitStack() as stack:
+        role = copy.session.value(OWNER)
+        observers = _open_databases(copy, role, stack)
+        script = (PROJECT / "templates/copies/observe.sql").read_text()
+        for observer in observers:  # from here, the copy logs the statements of each new session
+            observer.session.run(f"{server.OWN}; SELECT {literal(role)} AS role \\gset\n{script}")
+            observer.session.send(OBSERVE)
+        status = migration(copy, role)
         copy.tools.run(copy.where, f"touch {copy.folder}/data/pgha-end")
-        # This fails if the observer has missed a part of the migration.
-        observer.receive()
-        changed = {row["oid"]: row["changed_rows"] for row in session.rows(RELATIONS)}
-        known = {
-            row["oid"]: log.Relation(
-                row["name"], row["own_name"], row["is_index"], changed.get(row["oid"], 0)
-            )
-            for row in relations
-        }
+        known = {each.name: _relations(each, each.name == name) for each in observers}
         lines = copy.tools.stream(f"cat {copy.folder}/data/pgha-log/copy.json", by_line=True)
         texts = (line.decode(errors="replace") for line in lines if line.endswith(b"\n"))
         statements = log.statements(map(json.loads, texts), known)
@@ -58,7 +61,41 @@ def measure(source: BackupSource, name: str, migration: Migration, is_confined: 
             "A command has to connect with DATABASE_URL, or with PGHOST and the other variables of"
             ' libpq. See "Try a migration" in docs/copies.md.',
         )
-    return Report(name, status, statements, is_confined)
+    relations = (relation for each in known.values() for relation in each.values())
+    unlogged = {each.tables[0]: each.was_read for each in relations if each.is_unlogged}
+    return Report(name, status, statements, is_confined, unlogged)
+
+
+def _open_databases(copy: Database, role: str, stack: ExitStack) -> list[Database]:
+    """Return the databases to observe. The others are closed, so that nothing goes unseen."""
+    others = copy.session.rows(DATABASES.format(role=literal(role)))
+    names = [copy.name, *(row["name"] for row in others if row["is_open"])][:MOST_DATABASES]
+    observers = [copy.other(name) for name in names]
+    for observer in observers:
+        stack.callback(observer.session.close)
+        prepare(observer)  # this logs in to the database postgres, which may be closed next
+    closed = (name_of(row["name"]) for row in others if row["name"] not in names)
+    copy.session.run(";".join(f"ALTER DATABASE {each} ALLOW_CONNECTIONS false" for each in closed))
+    return observers
+
+
+def _relations(observer: Database, is_main: bool) -> dict[int, log.Relation]:
+    """Wait for an observer, which fails if it has missed a part of the migration."""
+    try:
+        observer.session.receive()
+    except SessionError as error:
+        if error.code != LOCK_TIMEOUT:
+            raise
+        raise ClusterError(
+            f"the migration has locked a system catalog of {printable(observer.name)} for more"
+            " than a second, which would block all sessions",
+            "Name the tables for VACUUM FULL or REINDEX, and lock no catalog.",
+        ) from None
+    relations, place = {}, "" if is_main else f" (database {observer.name})"
+    for row in observer.session.rows(RELATIONS):
+        oid, tables = row.pop("oid"), [table + place for table in row.pop("tables")]
+        relations[oid] = log.Relation(tables=tables, **row)
+    return relations
 
 
 def of_file(path: Path) -> Migration:

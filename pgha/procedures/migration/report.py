@@ -2,12 +2,12 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from pgha.errors import ClusterError
-from pgha.procedures.migration.log import READS, ROWS, WRITES, Block, Statement
+from pgha.procedures.migration.log import READS, WRITES, Block, Statement
 from pgha.text import count, printable, roughly, size, some
 
 WIDTH, SHOWN = 88, 5
@@ -28,12 +28,17 @@ def parse_limit(text: str) -> float:
 
 @dataclass(frozen=True)
 class Report:
-    """A migration on a copy; `status` is the exit status of its program."""
+    """A migration on a copy.
+
+    + status: the exit status of its program
+    + unlogged: each such table, and whether the migration has needed its rows
+    """
 
     database: str
     status: int
     statements: Sequence[Statement]
     is_confined: bool = True
+    unlogged: Mapping[str, bool] = field(default_factory=dict)
 
     @property
     def blocks(self) -> list[Block]:
@@ -41,39 +46,57 @@ class Report:
         blocks = (block for each in self.statements for block in each.blocks)
         return sorted(blocks, key=lambda block: (-block.seconds, block.kind != READS))
 
-    def exit_status(self, limit: float) -> int:
-        is_too_long = any(block.seconds >= limit for block in self.blocks)
-        if self.status:
-            return 1
-        return TOO_LONG if is_too_long else 0
+    @property
+    def failure(self) -> str | None:
+        """Why it would fail. psql and scripts can exit with 0 after an error."""
+        errors = [each.error for each in self.statements if each.error and not each.is_probe]
+        causes = [each for each in errors if not each.startswith("current transaction is aborted")]
+        if causes:
+            return _line(causes[-1 if self.status else 0])
+        return f"its exit status is {self.status}" if self.status else None
 
-    def reservations(self) -> dict[str, str]:
+    def exit_status(self, limit: float) -> int:
+        if not self.failure and any(block.seconds >= limit for block in self.blocks):
+            return TOO_LONG
+        return 1 if self.failure or any(self.unlogged.values()) else 0
+
+    def reservations(self, limit: float) -> dict[str, str]:
         """Return what the copy cannot show, by kind."""
-        if self.is_confined:
-            return {}
-        return {"unconfined": "the command was not confined, so it may have changed production"}
+        texts, locked = {}, {block.table for block in self.blocks}
+        closed = {block.table for block in self._long(limit) if not block.is_of_rows}
+        if rows := dict.fromkeys(b.table for b in self._long(limit) if b.table not in closed):
+            texts["locked_rows"] = f"applications may not need the locked rows of {some(rows, 3)}"
+        if empty := [
+            name for name, was_read in self.unlogged.items() if was_read or name in locked
+        ]:
+            texts["unlogged_tables"] = f"unlogged tables are empty on the copy: {some(empty, 3)}"
+        if not self.status and (errors := [each.error for each in self.statements if each.error]):
+            example = "" if self.failure else f": {_line(errors[0])}"
+            texts["ignored_errors"] = f"the tool has ignored {count(len(errors), 'error')}{example}"
+        if not self.is_confined:
+            texts["unconfined"] = "the command was not confined, so it may have changed production"
+        return texts
 
     def verdict(self, limit: float) -> str:
-        return "; ".join([self._result(limit), *self.reservations().values()])
-
-    def _result(self, limit: float) -> str:
-        long = [each for each in self.blocks if each.seconds >= min(limit, NOTICED_SECONDS)]
-        if long:
+        parts = [f"the migration would fail: {self.failure}"] if self.failure else []
+        if not parts and any(self.unlogged.values()):
+            parts.append("cannot tell whether the migration would work, or how long it would take")
+        if long := self._long(limit):
             first = long[0]
             # A table that is locked a moment later in the same transaction matters as much.
-            tables = dict.fromkeys(b.table for b in long if b.seconds >= 0.9 * first.seconds)
-            start = {READS: "", WRITES: "writes to ", ROWS: "changed rows of "}[first.kind]
+            alike = (b for b in long if b.is_of_rows == first.is_of_rows)
+            tables = dict.fromkeys(b.table for b in alike if b.seconds >= 0.9 * first.seconds)
+            start = {READS: "", WRITES: "writes to "}.get(first.kind, f"{first.kind} of ")
             text = f"{start}{some(tables, 3)} would be blocked for about {roughly(first.seconds)}"
-            if first.seconds >= limit:
-                text += ", which is more than --max-lock allows"
-        else:
-            text = "no table would be blocked" + (" for more than a moment" if self.blocks else "")
-        if not self.status:
-            return text
-        errors = [each.error for each in self.statements if each.error]
-        causes = [each for each in errors if not each.startswith("current transaction is aborted")]
-        cause = _line(causes[-1]) if causes else f"its exit status is {self.status}"
-        return f"the migration would fail: {cause}" + (f"; {text}" if long else "")
+            parts.append(text + ", which is more than --max-lock allows" * (first.seconds >= limit))
+        elif not parts:
+            parts.append(
+                "no table would be blocked" + " for more than a moment" * bool(self.blocks)
+            )
+        return "; ".join([*parts, *self.reservations(limit).values()])
+
+    def _long(self, limit: float) -> list[Block]:
+        return [each for each in self.blocks if each.seconds >= min(limit, NOTICED_SECONDS)]
 
     def lines(self, limit: float) -> Iterator[str]:
         notable = [each for each in self.statements if _matters(each)]
@@ -95,7 +118,7 @@ class Report:
             "exit_status": self.status,
             "statements": [asdict(each) for each in self.statements if _matters(each)],
             "longest_lock_seconds": max((block.seconds for block in self.blocks), default=0),
-            "reservations": self.reservations(),
+            "reservations": self.reservations(limit),
             "note": ESTIMATES,
             "verdict": self.verdict(limit),
         }
