@@ -1,0 +1,1 @@
+"""A second session judges what `pgha try` reports."""
