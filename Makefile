@@ -1,5 +1,5 @@
-# The commands that README.md names. `make demo` and `make test` need git, make and Python 3.11; they
-# install and start everything else.
+# The commands that README.md names. `make demo` and `make test` need make and Python 3.11. As root on
+# Debian, they install and start everything else. Otherwise, they name what is missing.
 
 PYTHON ?= python3
 BIN := .venv/bin
@@ -13,12 +13,24 @@ ifdef BASE_IMAGE
 export PGHA_BASE = $(BASE_IMAGE)
 endif
 
+MAKEFLAGS += --no-print-directory
+
+# $(1): what this machine needs, of those in tests/testbed/machine.py
+define require
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null \
+	    || { echo "$(PYTHON) is missing, or older than 3.11"; \
+	         echo "    HINT: Run apt-get install python3-venv as root, or name another one: make PYTHON=python3.12"; exit 1; }
+	@$(PYTHON) -m tests.testbed.machine $(1)
+endef
+
 .DEFAULT_GOAL := help
 .PHONY: $(shell sed -n 's/^\([a-z0-9 -]*\):.*/\1/p' Makefile)
 
 ##: Daily work. Times are for two cores; those with ~ are estimates.
 
-demo: .venv/ready  ## 6 min: deploy a cluster on six containers and check it
+demo:  ## 6 min: deploy a cluster on six containers and check it
+	$(call require,venv ssh docker)
+	@$(MAKE) -j2 image setup
 	@$(BIN)/python -m tests.testbed.demo
 
 test: lint unit unit-slow short  ## 30 min: run what must pass before a change lands
@@ -44,9 +56,9 @@ unit-slow: .venv/ready $(BIN)/promtool $(BIN)/prometheus-alertmanager  ## 5 min:
 	$(BIN)/pytest -q -m slow $(WITHOUT_HOSTS)
 
 # These use a testbed of their own, so a running demo is not affected.
-short e2e test-long test-backup test-bucket test-alerts test-lifecycle test-sites test-vm test-import \
-    test-adopt test-shapes test-faults test-random test-baseline test-upgrades debian-smoke pg19-smoke \
-    el-smoke test-el8 test-el9 test-el10 outputs: export PGHA_TESTBED = pgha-test
+short e2e test-long test-backup test-bucket test-alerts test-lifecycle test-sites test-vm \
+    test-import test-adopt test-shapes test-faults test-random test-baseline test-upgrades debian-smoke \
+    pg19-smoke el-smoke test-el8 test-el9 test-el10 outputs: export PGHA_TESTBED = pgha-test
 
 # $(1): the arguments of pytest. The Docker engine and the image are ready before the first test, whose
 # deadline they would exceed. After a failure the containers stay for inspection.
@@ -200,6 +212,10 @@ help:  ## seconds: show this list
 	    printf "  %-16s %-9s %s\n", names[i], substr($$2, 1, at - 1), substr($$2, at + 2) }' Makefile
 
 setup: .venv/ready  ## 1 min: create .venv with the command pgha and everything else that this project needs
+	@:
+
+image:  ## 2 min: build the image of the demo's hosts
+	@$(PYTHON) -m tests.testbed build
 
 cluster: .venv/ready  ## seconds: create clusters/NAME with an inventory and settings: make cluster NAME=shop
 	@echo "$(NAME)" | grep -qE '^[a-z][a-z0-9-]{0,49}$$' \
@@ -216,40 +232,36 @@ lock: .venv/ready  ## seconds: pin the newest versions that pyproject.toml allow
 	$(BIN)/uv pip compile --quiet --no-config --universal --python-version 3.11 --generate-hashes \
 	    --no-header --no-annotate --upgrade --group dev -o requirements-dev.lock pyproject.toml
 
-# promtool tests the alerts. Before Debian 13, it is part of the package prometheus, whose installation
-# would start the server. So the package is only unpacked.
-GET_PROMTOOL := apt-get -q download promtool 2>/dev/null || apt-get -q download prometheus
+# Unpack the first of the packages $(1) that exists, and stay in its temporary folder. An installation would
+# start a server. If the machine's lists of packages are missing or old, new ones go there, which needs no root.
+download = for package in $(1); do apt-get -qq $(2) download $$package 2>log && break; done
+OWN_LISTS := -o Dir::State::Lists="$$PWD" -o Dir::Cache="$$PWD"
+unpack = echo "unpacking $(@F)" && folder=$$(mktemp -d) && trap 'rm -rf $$folder' EXIT && cd $$folder && \
+    { $(call download,$(1),) || { apt-get -qq $(OWN_LISTS) update; $(call download,$(1),$(OWN_LISTS)); }; } && \
+    dpkg -x ./*.deb .
+
+# promtool tests the alerts. Before Debian 13, it is part of the package prometheus.
 $(BIN)/promtool: .venv/ready
 	@if [ -x $@ ]; then :; elif command -v promtool >/dev/null; then ln -sf "$$(command -v promtool)" $@; else \
-	    folder=$$(mktemp -d) && cd $$folder && chmod 755 . && \
-	    { $(GET_PROMTOOL) || { apt-get -q update && { $(GET_PROMTOOL); }; }; } && \
-	    dpkg -x ./*.deb . && mv usr/bin/promtool "$(CURDIR)/$@" && rm -rf $$folder; fi \
+	    $(call unpack,promtool prometheus) && mv usr/bin/promtool "$(CURDIR)/$@"; fi \
 	    || { echo "promtool is missing"; echo "    HINT: Install Prometheus."; exit 1; }
 
-# The same for Alertmanager, which tests what is delivered. Debian's program has the path of its templates
-# built in. A relative one of the same length lets it run in .venv.
-GET_ALERTMANAGER := apt-get -q download prometheus-alertmanager
+# Alertmanager tests what is delivered. Debian's program has the path of its templates built in. A relative
+# one of the same length lets it run in .venv.
 $(BIN)/prometheus-alertmanager: .venv/ready
 	@if [ -x $@ ]; then :; elif command -v alertmanager >/dev/null; then ln -sf "$$(command -v alertmanager)" $@; else \
-	    folder=$$(mktemp -d) && cd $$folder && chmod 755 . && \
-	    { $(GET_ALERTMANAGER) || { apt-get -q update && $(GET_ALERTMANAGER); }; } && dpkg -x ./*.deb . && \
-	    LC_ALL=C sed -i 's|/usr/share/prometheus/|.////share/prometheus/|g' usr/bin/$(@F) && \
-	    cp -r usr/share "$(CURDIR)/.venv/" && mv usr/bin/$(@F) "$(CURDIR)/$@" && rm -rf $$folder; fi \
+	    $(call unpack,$(@F)) && LC_ALL=C sed -i 's|/usr/share/prometheus/|.////share/prometheus/|g' usr/bin/$(@F) && \
+	    cp -r usr/share "$(CURDIR)/.venv/" && mv usr/bin/$(@F) "$(CURDIR)/$@"; fi \
 	    || { echo "Alertmanager is missing"; echo "    HINT: Install it."; exit 1; }
 
-# Debian has a package of its own for what `venv` needs.
+# After an interruption, pip would take a package that is half there for a complete one.
 .venv/ready: requirements-dev.lock Makefile
+	$(call require,venv)
 	@echo "creating .venv from requirements-dev.lock"
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
-	    || { echo "$(PYTHON) is missing, or older than 3.11"; \
-	         echo "    HINT: Name a newer one: make PYTHON=python3.12 ..."; exit 1; }
-	@$(PYTHON) -c 'import ensurepip, venv' 2>/dev/null \
-	    || { [ "$$(id -u)" = 0 ] && apt-get -q update && apt-get -q -y install python3-venv; } \
-	    || { echo "Python cannot create a virtual environment"; \
-	         echo "    HINT: Install it as root: apt-get install python3-venv"; exit 1; }
+	@if [ -e .venv/unfinished ]; then rm -rf .venv; fi; mkdir -p .venv; touch .venv/unfinished
 	@$(PYTHON) -m venv .venv
 	@$(BIN)/pip install -q --disable-pip-version-check --require-hashes -r requirements-dev.lock
 	@printf '#!/bin/sh\nexec "%s/python" "%s/pgha_cli" "$$@"\n' "$(CURDIR)/$(BIN)" "$(CURDIR)" >$(BIN)/pgha
 	@chmod +x $(BIN)/pgha
 	@cd .venv/lib/python*/site-packages && ln -sf "$(CURDIR)/pgha_cli" "$(CURDIR)/pyinfra_pgha" .
-	@touch $@
+	@rm .venv/unfinished && touch $@

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import time
 from collections.abc import Mapping, Sequence
+from functools import cache
 from pathlib import Path
 
 from tests.testbed.hosts import STATE
@@ -13,6 +14,7 @@ from tests.testbed.hosts import STATE
 _STARTED = time.monotonic()
 _HEARTBEAT_SECONDS = 5
 _ENGINE_START_SECONDS = 40
+_FAILURE_LINES = 30
 
 
 class TestbedError(Exception):
@@ -71,7 +73,12 @@ def run_visibly(
             break
         except subprocess.TimeoutExpired:
             say(f"  {what}: {_last_line(log)}")
+        except KeyboardInterrupt:
+            say(f"  {what}: waiting for its end")
+            process.wait()
+            raise
     if status != 0:
+        print(*log.read_text(errors="replace").splitlines()[-_FAILURE_LINES:], sep="\n", flush=True)
         raise TestbedError(f"could not {what}: {_last_line(log)}", f"Read the output in {log}.")
 
 
@@ -83,13 +90,18 @@ def _last_line(log: Path) -> str:
 
 def apt_install(*packages: str) -> None:
     """Install Debian packages on this machine, which requires root."""
-    quiet = {"DEBIAN_FRONTEND": "noninteractive"}
-    run_visibly("update the package lists", ["apt-get", "update"], quiet)
+    _update_package_lists()
+    # With a session of its own, Ctrl-C does not reach dpkg, which would refuse to run again.
     run_visibly(
         f"install {' '.join(packages)}",
-        ["apt-get", "install", "-y", "--no-install-recommends", *packages],
-        quiet,
+        ["setsid", "--wait", "apt-get", "install", "-y", "--no-install-recommends", *packages],
+        {"DEBIAN_FRONTEND": "noninteractive"},
     )
+
+
+@cache
+def _update_package_lists() -> None:
+    run_visibly("update the package lists", ["apt-get", "update"])
 
 
 def can_install() -> bool:
@@ -104,7 +116,8 @@ def ensure_engine() -> None:
     if os.geteuid() != 0:
         raise TestbedError(
             "could not connect to a Docker engine",
-            "Start Docker, join the group `docker`, or run this as root.",
+            "Start it: sudo systemctl start docker. If it runs, join its group, and log in again:"
+            " sudo usermod -aG docker $USER",
         )
     _install_engine()
     _wait_for_engine(None if engine_responds() else _start_engine())

@@ -9,7 +9,7 @@ from pathlib import Path
 from platform import freedesktop_os_release
 
 from pgha.systems.platforms import Platform
-from tests.testbed.engine import apt_install, can_install, docker, run_visibly, say
+from tests.testbed.engine import TestbedError, apt_install, can_install, docker, run_visibly, say
 from tests.testbed.hosts import STATE
 from tests.testbed.system import LOCAL_PACKAGES, System
 
@@ -75,21 +75,21 @@ def _base_image(system: System) -> str:
     if system.base == "debian13-pg15":
         return _ensure_pg15(_base_image(replace(system, base="debian13")))
     release = DEBIAN_RELEASES.get(system.base)
-    base = _ensure_debian(release) if release else system.base
+    base = ensure_debian(release) if release else system.base
     return _ensure_pgdg_mirror(base) if system.mirror else base
 
 
 def _ensure_emulated_el(release: str) -> str:
     """Return the image of emulated Enterprise Linux; build it from forky's packages."""
     sources = sorted(file for file in EL.rglob("*") if file.is_file() and file.suffix != ".md")
-    arguments = {"BASE": _ensure_debian("forky"), "RELEASE": release}
+    arguments = {"BASE": ensure_debian("forky"), "RELEASE": release}
     return _ensure_built_in_stages(f"{EL_IMAGE}:{release}", EL, sources, arguments)
 
 
 def _ensure_experimental() -> str:
     """Return the image of forky with PostgreSQL 19."""
     image = f"{EXPERIMENTAL_IMAGE}:forky"
-    arguments = {"BASE": _ensure_debian("forky")}
+    arguments = {"BASE": ensure_debian("forky")}
     _ensure_built(image, EXPERIMENTAL, [EXPERIMENTAL / "Dockerfile"], arguments)
     return image
 
@@ -135,7 +135,7 @@ def _ensure_built(
     )
     if _label_of(image) == inputs:
         return
-    command = ["docker", "build", "--tag", image, "--label", f"{LABEL}={inputs}"]
+    command = ["docker", "build", "--force-rm", "--tag", image, "--label", f"{LABEL}={inputs}"]
     for name, value in arguments.items():
         command += ["--build-arg", f"{name}={value}"]
     command += ["--target", target] if target else []
@@ -160,17 +160,15 @@ def _label_of(image: str) -> str:
     return docker("image", "inspect", "--format", template, image, check=False)
 
 
-def _ensure_debian(release: str) -> str:
+def ensure_debian(release: str) -> str:
     """Return the base image of a Debian release: this machine's own, or else the registry's."""
     image, command = f"{DEBIAN_IMAGE}:{release}", [*_MMDEBSTRAP, release]
     recipe = _hash(" ".join(command).encode())
     if _label_of(image) == recipe:
         return image
+    if not can_bootstrap():
+        return _pull(f"debian:{release}")
     if shutil.which("mmdebstrap") is None:
-        # Ubuntu's debian-archive-keyring may lack the keys of Debian's newer releases.
-        if not can_install() or freedesktop_os_release()["ID"] != "debian":
-            say(f"using image debian:{release}, since this machine has no mmdebstrap")
-            return f"debian:{release}"
         apt_install("mmdebstrap", "debian-archive-keyring")
     STATE.mkdir(exist_ok=True)
     tarball = STATE / f"base-{os.getpid()}.tar"
@@ -180,6 +178,26 @@ def _ensure_debian(release: str) -> str:
         docker("import", "--change", f"LABEL {LABEL}={recipe}", str(tarball), image)
     finally:
         tarball.unlink(missing_ok=True)
+    return image
+
+
+def can_bootstrap() -> bool:
+    """Return whether this user can create a base image with mmdebstrap."""
+    if shutil.which("mmdebstrap"):
+        return os.geteuid() == 0 or shutil.which("newuidmap") is not None
+    # Ubuntu's debian-archive-keyring may lack the keys of Debian's newer releases.
+    return can_install() and freedesktop_os_release()["ID"] == "debian"
+
+
+def _pull(image: str) -> str:
+    if not docker("images", "--quiet", image):
+        try:
+            run_visibly(f"pull {image}", ["docker", "pull", image])
+        except TestbedError as error:
+            raise TestbedError(
+                str(error),
+                "To create it without a registry, run: sudo apt-get install mmdebstrap uidmap",
+            ) from None
     return image
 
 
