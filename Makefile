@@ -13,6 +13,7 @@ ifdef BASE_IMAGE
 export PGHA_BASE = $(BASE_IMAGE)
 endif
 
+RESULTS := .testbed/results
 MAKEFLAGS += --no-print-directory
 
 # $(1): what this machine needs, of those in tests/testbed/machine.py
@@ -33,7 +34,11 @@ demo:  ## 6 min: deploy a cluster on six containers and check it
 	@$(MAKE) -j2 image setup
 	@$(BIN)/python -m tests.testbed.demo
 
-test: lint unit unit-slow short  ## 30 min: run what must pass before a change lands
+test:  ## 8 min: run lint, the quick tests, and one journey on containers
+	$(call require,venv git ssh ps openssl promtool docker)
+	@rm -rf $(RESULTS)
+	@$(MAKE) -j2 image lint
+	@$(MAKE) -j1 unit journey; status=$$?; $(BIN)/python -m tests.summary $(RESULTS); exit $$status
 
 lint: .venv/ready docs  ## 1 min: check style, types, words and links; seconds from the second run on
 	$(BIN)/ruff check .
@@ -47,23 +52,26 @@ FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py test
 WITHOUT_HOSTS := -n auto $(addprefix --ignore=,tests/e2e $(FACT_TESTS))
 
 unit: .venv/ready $(BIN)/promtool  ## 2 min: run the quick tests, which need no hosts
-	$(BIN)/pytest -q $(FACT_TESTS)
-	$(BIN)/pytest -q -m "not slow" $(WITHOUT_HOSTS)
+	$(BIN)/pytest -q --junitxml=$(RESULTS)/facts.xml $(FACT_TESTS)
+	$(BIN)/pytest -q --junitxml=$(RESULTS)/quick.xml -m "not slow" $(WITHOUT_HOSTS)
 
 ##: Before a change lands, and before a release
+
+test-rest: unit-slow short  ## 25 min: run what must also pass before a change lands: the next two
 
 unit-slow: .venv/ready $(BIN)/promtool $(BIN)/prometheus-alertmanager  ## 5 min: run the other tests that need no hosts
 	$(BIN)/pytest -q -m slow $(WITHOUT_HOSTS)
 
 # These use a testbed of their own, so a running demo is not affected.
-short e2e test-long test-backup test-bucket test-alerts test-lifecycle test-sites test-vm \
+journey short e2e test-long test-backup test-bucket test-alerts test-lifecycle test-sites test-vm \
     test-import test-adopt test-shapes test-faults test-random test-baseline test-upgrades debian-smoke \
     pg19-smoke el-smoke test-el8 test-el9 test-el10 outputs: export PGHA_TESTBED = pgha-test
 
 # $(1): the arguments of pytest. The Docker engine and the image are ready before the first test, whose
 # deadline they would exceed. After a failure the containers stay for inspection.
+HOSTS := --hardened
 define on_containers
-	$(BIN)/python -m tests.testbed build --hardened
+	$(BIN)/python -m tests.testbed build $(HOSTS)
 	@$(BIN)/pytest -v --tb=short --durations=30 $(1) || { status=$$?; \
 	    echo "the containers $$PGHA_TESTBED-* are kept for inspection"; exit $$status; }
 	@$(BIN)/python -m tests.testbed down >/dev/null
@@ -76,7 +84,7 @@ define run_suites
 endef
 
 short: .venv/ready  ## 20 min: take one short way through every procedure, on containers
-	$(call on_containers,--exitfirst tests/e2e/short)
+	$(call on_containers,-m "not journey" --exitfirst tests/e2e/short)
 
 test-shard: .venv/ready $(BIN)/promtool  ## 25 min: run the suites that CI runs next, or SHARD=shard-3
 	$(call run_suites,$(or $(SHARD),next))
@@ -85,6 +93,10 @@ test-all: lint unit unit-slow  ## 19 h: run every suite, or some: SUITES="sites 
 	$(call run_suites,$(SUITES))
 
 ##: One area
+
+journey: HOSTS :=
+journey: .venv/ready  ## 4 min: deploy, check, fail over and undo an accident: the last part of `make test`
+	$(call on_containers,-m journey --junitxml=$(RESULTS)/journey.xml --exitfirst tests/e2e/short)
 
 test-oracle: .venv/ready  ## 30 min: undo generated accidents, and those in PostgreSQL's regression database
 	$(BIN)/pytest -q -rP -n auto --cases=$(or $(PGHA_CASES),2000) --tables="$${PGHA_TABLES:-.}" tests/oracle

@@ -18,7 +18,7 @@ jobs:
         with: {python-version: "3.11"}
       - run: sudo apt-get update && sudo apt-get install -y haproxy # checks its configuration
       # As root, since the tests that run PostgreSQL on this machine are skipped otherwise.
-      - run: sudo env "PATH=$PATH" CI=true make test
+      - run: sudo env "PATH=$PATH" CI=true make test test-rest
 
   shards:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

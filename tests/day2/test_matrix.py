@@ -1,7 +1,7 @@
 """Every task in every condition of a simulated cluster, by the command that users type.
 
-The cells come from the table of tasks. `make test` runs each task and each condition at least once,
-and `make test-matrix` runs all cells.
+The cells come from the table of tasks. `make unit-slow` runs each task and each condition at least
+once, and `make test-matrix` runs all cells.
 """
 
 import os

@@ -54,8 +54,12 @@ def run_visibly(
     what: str,
     command: Sequence[str],
     environment: Mapping[str, str] | None = None,
+    progress: str = "",
 ) -> None:
-    """Run a long command with its output in a log, and print the last line every few seconds."""
+    """Run a long command with its output in a log, and print the last line every few seconds.
+
+    + progress: only lines with this text show the progress
+    """
     STATE.mkdir(exist_ok=True)
     log = STATE / f"{re.sub('[^a-z0-9]+', '-', what)}.log"
     say(what)
@@ -72,7 +76,7 @@ def run_visibly(
             status = process.wait(timeout=_HEARTBEAT_SECONDS)
             break
         except subprocess.TimeoutExpired:
-            say(f"  {what}: {_last_line(log)}")
+            say(f"  {what}: {_last_line(log, progress)}")
         except KeyboardInterrupt:
             say(f"  {what}: waiting for its end")
             process.wait()
@@ -82,9 +86,9 @@ def run_visibly(
         raise TestbedError(f"could not {what}: {_last_line(log)}", f"Read the output in {log}.")
 
 
-def _last_line(log: Path) -> str:
+def _last_line(log: Path, having: str = "") -> str:
     text = log.read_text(errors="replace").replace("\r", "\n")
-    lines = [line.strip() for line in text.splitlines() if line.strip()]
+    lines = [line.strip() for line in text.splitlines() if line.strip() and having in line]
     return lines[-1][:90] if lines else "no output yet"
 
 

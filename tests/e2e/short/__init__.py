@@ -1,1 +1,1 @@
-"""One short way through every procedure: the end-to-end tests of `make test`."""
+"""The end-to-end tests that every change passes: `make journey` and `make short`."""
