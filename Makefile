@@ -34,7 +34,7 @@ demo:  ## 6 min: deploy a cluster on six containers and check it
 	@$(MAKE) -j2 image setup
 	@$(BIN)/python -m tests.testbed.demo
 
-test:  ## 8 min: run lint, the quick tests, and one journey on containers
+test:  ## 10 min: run lint, the quick tests, and one journey on containers
 	$(call require,venv git ssh ps openssl promtool docker)
 	@rm -rf $(RESULTS)
 	@$(MAKE) -j2 image lint
@@ -95,7 +95,7 @@ test-all: lint unit unit-slow  ## 19 h: run every suite, or some: SUITES="sites 
 ##: One area
 
 journey: HOSTS :=
-journey: .venv/ready  ## 4 min: deploy, check, fail over and undo an accident: the last part of `make test`
+journey: .venv/ready  ## 5 min: deploy, check, fail over and undo an accident: the last part of `make test`
 	$(call on_containers,-m journey --junitxml=$(RESULTS)/journey.xml --exitfirst tests/e2e/short)
 
 test-oracle: .venv/ready  ## 30 min: undo generated accidents, and those in PostgreSQL's regression database
