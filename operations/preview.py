@@ -5,8 +5,10 @@ from pyinfra.api import Host
 
 from operations import record, run
 from operations.status import changes_table
-from operations.util.run_state import once
+from operations.util.run_state import per_run
 from operations.util.screen import is_own_step, operation_name
+
+_prepared = per_run(set[str])
 
 
 def pending_operations(member: Host, only_own: bool = False) -> list[str]:
@@ -24,14 +26,12 @@ def pending_operations(member: Host, only_own: bool = False) -> list[str]:
 
 def report() -> None:
     """Print the operations of all hosts at the end of this run, if it is a plan."""
-    if run.is_preview() and run.task().name == "deploy":
-        _pending(host)  # now, while the host is connected. pyinfra remembers the results.
-        _report_at_end()
-
-
-@once
-def _report_at_end() -> None:
-    run.report_at_end(_text)
+    if not (run.is_preview() and run.task().name == "deploy"):
+        return
+    _pending(host)  # now, while the host is connected. pyinfra remembers the results.
+    _prepared().add(host.name)
+    if _prepared() >= {*run.active_hosts()}:  # so this follows the announcement of the deploy
+        run.report_at_end(_text)
 
 
 def _pending(member: Host) -> list[str]:

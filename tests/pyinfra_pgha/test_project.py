@@ -153,7 +153,8 @@ def test_plan_deploy_and_drift_include_own_steps(project):
         assert "Restart  " not in run.stdout
         assert not (project.path / "env").exists()
     assert run.code == 3
-    assert "Configure the app" in project.pyinfra(steps, "--dry", "-y").stdout
+    plan = project.pyinfra(steps, "--dry", "-y").stdout
+    assert plan.index("This deploy of cluster") < plan.index("Configure the app")
     run = project.pgha(steps, "deploy", "--limit=web")
     assert (
         run.stdout
