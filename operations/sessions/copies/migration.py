@@ -2,17 +2,17 @@
 
 import codecs
 import json
-import subprocess
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
+from subprocess import DEVNULL
 
 from operations import sessions
 from operations.procedures.restore.source import BackupSource
 from operations.sessions.copies import server
 from operations.sessions.psql import LOCK_TIMEOUT, SessionError
 from operations.sessions.put_back.copy import Database, prepare
-from operations.util.screen import step
+from operations.util.screen import step, tell
 from pgha import PROJECT
 from pgha.errors import ClusterError
 from pgha.procedures.migration import log
@@ -114,12 +114,20 @@ def of_file(path: Path) -> Migration:
         raise ClusterError(f"{path} is empty", "Name a file with SQL.")
 
     def run(copy: Database, role: str) -> int:
-        login = {"PGHOST": copy.folder, "PGUSER": role, "PGDATABASE": copy.name}
-        options = ["--pipe", *(f"--setenv={name}={value}" for name, value in login.items())]
-        words = server.confined(copy, options, "psql", "-Xqv", "ON_ERROR_STOP=1", "-f", "-")
-        process = sessions.start(copy.tools.host, words, "root", stdout=subprocess.DEVNULL)
+        file = f"{copy.folder}/data/pgha-migration"
+        copy.tools.run(copy.where, f"umask 077; cat >{file}", stdin=text)
+        # Not through the pipes of SSH, which SELinux may keep from systemd.
+        options = ["--wait", f"--setenv=PGHOST={copy.folder}", f"--setenv=PGUSER={role}"]
+        psql = copy.tools.command("psql", "-Xqv", "ON_ERROR_STOP=1", "-f", "-")
+        script = f"exec {psql} <{file} >/dev/null 2>{file}.log"
+        words = server.confined(copy, [*options, f"--setenv=PGDATABASE={copy.name}"])
         with step("run the migration"):
-            process.communicate(text.encode())
+            process = sessions.start(
+                copy.tools.host, [*words, "/bin/sh", "-c", script], "root", stdout=DEVNULL
+            )
+            process.communicate()
+        for line in copy.tools.run(copy.where, f"cat {file}.log").splitlines():
+            tell(printable(line))
         return process.returncode
 
     return run

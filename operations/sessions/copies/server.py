@@ -62,11 +62,10 @@ def running(source: BackupSource, target: Target, name: str) -> Iterator[Databas
         yield copy
 
 
-def confined(copy: Database, options: Sequence[str], program: str, *arguments: str) -> list[str]:
-    """Return the command with which root runs a program of PostgreSQL in the sandbox."""
+def confined(copy: Database, options: Sequence[str]) -> list[str]:
+    """Return the start of a command with which root runs a program in the sandbox."""
     rules = (f"--property={each}" for each in (*SANDBOX, f"ReadWritePaths={copy.folder}"))
-    run = ["systemd-run", "--quiet", "--collect", *rules, *options]
-    return [*run, f"{copy.tools.bin}/{program}", *arguments]
+    return ["systemd-run", "--quiet", "--collect", *rules, *options]
 
 
 def _estimate(node: Node, recovery: Recovery) -> str:
@@ -77,11 +76,11 @@ def _estimate(node: Node, recovery: Recovery) -> str:
 
 def _start_server(node: Node, copy: Database) -> None:
     rules = ("Type=forking", "TimeoutStartSec=10min", *(YIELDING if node.is_postgres else ()))
-    words = confined(
-        copy, ["--unit=pgha-copy", *(f"--property={each}" for each in rules)],
-        "pg_ctl", "start", "-t", "600", "-D", f"{copy.folder}/data",
+    words = [
+        *confined(copy, ["--unit=pgha-copy", *(f"--property={each}" for each in rules)]),
+        f"{copy.tools.bin}/pg_ctl", "start", "-t", "600", "-D", f"{copy.folder}/data",
         "-o", f"--config-file={copy.folder}/sandbox.conf",
-    )  # fmt: skip
+    ]  # fmt: skip
     process = sessions.start(node.name, words, "root", stdout=subprocess.DEVNULL)
     process.communicate()
     if process.returncode:
