@@ -68,6 +68,39 @@ for login in ("host={bed.VIRTUAL_IP} port={bed.RW} sslmode=require", "", "user=p
     assert "the copy saw no session" in output
 
 
+def test_without_namespaces_a_command_runs_only_unconfined(tmp_path):
+    def without_privileges(*words):
+        start = ["setpriv", "--bounding-set=-all", sys.executable, "pgha_cli"]
+        done = subprocess.run(
+            [*start, "-c", control.INVENTORY, "try", *words, "--", "touch", tmp_path / "ran"],
+            cwd=bed.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+        )  # fmt: skip
+        assert done.returncode == 1
+        return done.stderr
+
+    for options in ([], ["-y"]):
+        assert "cannot keep the command from production" in without_privileges(*options)
+    assert not (tmp_path / "ran").exists()
+    assert "another database may have been migrated" in without_privileges("--unconfined")
+    assert (tmp_path / "ran").exists()
+
+
+def test_a_command_that_names_the_cluster_is_refused():
+    output = pgha("try", "-y", "--", "echo", f"postgres://app@{bed.VIRTUAL_IP}/app", status=1)
+    assert f"names {bed.VIRTUAL_IP}, which is not the copy" in output
+
+
+def test_a_file_shows_its_error_and_both_commands_name_an_unlogged_table(tmp_path):
+    with bed.connect(bed.RW) as session:
+        session.execute("CREATE UNLOGGED TABLE cache AS SELECT 1 AS id")
+    assert "unlogged tables are empty on a copy: cache." in pgha("psql", "--at=latest", "app")
+    file = tmp_path / "a.sql"
+    file.write_text("ALTER TABLE cache ADD x int NOT NULL;\n\\c postgres postgres\nSELECT 1 / 0")
+    output = pgha("try", str(file), status=1)
+    assert "psql:<stdin>:3: ERROR:  division by zero" in output
+    assert output.endswith("division by zero; unlogged tables are empty on the copy: cache\n")
+
+
 @contextmanager
 def open_session(idle_seconds=3600):
     start = (

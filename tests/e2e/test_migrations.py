@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import subprocess
 import threading
 import time
@@ -9,10 +10,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from tests.e2e.support import frameworks, states
+from tests.e2e.support import deadlines, frameworks, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.frameworks import FOLDER, FRAMEWORKS, Program
 from tests.e2e.support.upgrading import pgha
+from tests.testbed.hosts import STATE
 
 pytestmark = [pytest.mark.long, pytest.mark.skipif(os.getuid() != 0, reason="nsenter needs root")]
 
@@ -83,6 +85,47 @@ def on_cluster(name, command):
     return status, waits
 
 
+def tried(start, command, status=0):
+    output = pgha("try", "--json", "--max-lock=1s", "--", *start, command, status=status)
+    return json.loads(output[output.index("\n{\n") :])
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        f"cd $(mktemp -d); django-admin startproject new .; cat {FOLDER}/django/from_manual.py"
+        " >>new/settings.py; python3 manage.py migrate",
+        f"cd {FOLDER}/rails; ruby app.rb 1",
+    ],
+    ids=["django", "rails"],
+)
+def test_the_first_migrations_pass_without_a_reservation(with_frameworks, command):
+    report = tried(with_frameworks, command)
+    assert (report["verdict"], report["reservations"]) == ("no table would be blocked", {})
+
+
+@pytest.fixture(scope="module")
+def with_tools(with_frameworks):
+    """Tools that ignore DATABASE_URL. Their files name another server."""
+    packages = "default-jre-headless sqitch libdbd-pg-perl postgresql-client"
+    install = f"apt-get -q -y install --no-install-recommends {packages}"
+    bed.on("outsider", install, timeout=deadlines.INSTALL)
+    npm = ["npm", "install", "--silent", "--ignore-scripts", "--prefix", str(STATE / "liquibase")]
+    subprocess.run([*npm, "liquibase@4.28.1"], check=True, timeout=deadlines.INSTALL)
+    programs = STATE / "liquibase/node_modules/liquibase/dist/liquibase"
+    bed.docker("cp", str(programs), f"{bed.OUTSIDER.container}:/opt/liquibase")
+    bed.on("outsider", "ln -s /opt/liquibase/liquibase /usr/bin/")
+    return with_frameworks
+
+
+@pytest.mark.parametrize("name", ["liquibase", "alembic", "sqitch"])
+def test_the_lines_of_the_manual_lead_a_tool_to_the_copy(with_tools, name):
+    lines = (bed.ROOT / "docs/copies.md").read_text().splitlines()
+    (line,) = (each for each in lines if "try -- sh -c" in each and f"{name} " in each)
+    report = tried(with_tools, f"cd {FOLDER}/own_settings; {shlex.split(line)[-1]}", status=3)
+    assert report["verdict"].startswith("customers would be blocked for about")
+
+
 @pytest.mark.parametrize("name", ["django", "rails"])
 @pytest.mark.parametrize("kind", MIGRATIONS)
 def test_the_verdict_comes_true(with_frameworks, kind, name):
@@ -90,12 +133,9 @@ def test_the_verdict_comes_true(with_frameworks, kind, name):
     command = FRAMEWORKS[name].migrate.format(number)
     command = f"env MIGRATIONS=large DJANGO_SETTINGS_MODULE=settings {command}"
     fails = kind == "not null"
-    output = pgha(
-        "try", "--json", "--max-lock=1s", "--", *with_frameworks, f"cd {FOLDER}/{name}; {command}",
-        status=1 if fails else 3 * bool(blocked),
-    )  # fmt: skip
-    report = json.loads(output[output.index("\n{\n") :])
-    assert report["verdict"].startswith(verdict)
+    status = 1 if fails else 3 * bool(blocked)
+    report = tried(with_frameworks, f"cd {FOLDER}/{name}; {command}", status)
+    assert (report["verdict"].startswith(verdict), report["reservations"]) == (True, {})
     rewriting = [each for each in report["statements"] if each["rewrites"] == ["orders"]]
     assert len(rewriting) == (kind == "rewrite")
     assert all(min(each["wal_bytes"], each["disk_bytes"]) > 150e6 for each in rewriting)

@@ -1,0 +1,4 @@
+--liquibase formatted sql
+--changeset shop:1
+LOCK customers;
+SELECT pg_sleep(2);

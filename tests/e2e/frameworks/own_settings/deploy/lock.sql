@@ -1,0 +1,4 @@
+BEGIN;
+LOCK customers;
+SELECT pg_sleep(2);
+COMMIT;
