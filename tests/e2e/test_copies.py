@@ -58,8 +58,9 @@ def test_the_copy_reaches_nothing(tmp_path):
 
 def test_a_command_reaches_only_the_copy_and_only_with_its_password(monkeypatch):
     monkeypatch.setenv("REAL", bed.secrets()["app"])
-    logins = f"""import os, psycopg
-for login in ("host={bed.VIRTUAL_IP} port={bed.RW} sslmode=require", "", "user=postgres"):
+    monkeypatch.setenv("OWN_SETTINGS", f"host={bed.VIRTUAL_IP} port={bed.RW} sslmode=require")
+    logins = """import os, psycopg
+for login in (os.environ["OWN_SETTINGS"], "", "user=postgres"):
     try: psycopg.connect(login, password=os.environ["REAL"])
     except psycopg.Error as error: print(error)"""
     output = pgha("try", "--", *PYTHON, logins, status=1)
