@@ -98,13 +98,13 @@ def _remedy() -> str:
     if sys.platform != "linux":
         return "Run pgha on Linux, for example in a virtual machine"
     if any(Path(file).exists() for file in CONTAINER_FILES):
-        options = "--cap-add SYS_ADMIN --security-opt apparmor=unconfined"
+        options = "--cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined"
         return f"Run this container as root, with `{options}`"
     for name, (denying, allowing) in PARAMETERS.items():
         with suppress(OSError):
             if Path("/proc/sys", *name.split(".")).read_text().strip() == denying:
                 return f"Run `sudo sysctl {name}={allowing}`"
-    return "Run pgha as a user that may create user namespaces, or as root with CAP_SYS_ADMIN"
+    return "Run pgha as a user that may create user namespaces, or as root with all capabilities"
 
 
 def _start_isolated(
