@@ -80,6 +80,13 @@ class Keys:
     def member(self, name: str) -> dict[str, Any]:
         return self.document(MEMBERS + name)
 
+    def tags(self, name: str) -> dict[str, Any]:
+        return tags if isinstance(tags := self.member(name).get("tags"), dict) else {}
+
+    def timeline(self, name: str) -> int:
+        """Return the timeline that a member's Patroni has last reported, or 0."""
+        return integer(self.member(name).get("timeline"))
+
     def address(self, name: str) -> str:
         with suppress(ValueError):
             return urlsplit(str(self.member(name).get("conn_url"))).hostname or ""
@@ -127,9 +134,8 @@ class Keys:
 
     @property
     def is_synchronous(self) -> bool:
-        """Return whether commits wait for replicas. A new or restored cluster has no /sync yet."""
-        is_on = self.waits_for_quorum or is_true(self.config.get("synchronous_mode"))
-        return is_on and bool(self.sync_leader) and not self.follows_other_site
+        """Return whether commits wait for a quorum. A new or restored cluster has no /sync yet."""
+        return self.waits_for_quorum and bool(self.sync_leader)
 
 
 def integer(value: Any, otherwise: int = 0) -> int:

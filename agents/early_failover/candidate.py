@@ -5,12 +5,12 @@ from contextlib import suppress
 from dataclasses import replace
 from threading import Event
 
+from ..common import origin
 from ..common.etcd import EtcdError
 from ..common.keys import Keys
 from . import gate, pre_promote
 from .dcs import Dcs
 from .gate import Candidate, Position, Verdict
-from .postgres import OF_BACKUP
 from .settings import Settings
 
 # After this time without a verdict, the candidate also queries the members that stream from it.
@@ -22,29 +22,31 @@ STREAMING = (
     "SELECT application_name, host(client_addr) FROM pg_stat_replication"
     " WHERE state IN ('catchup', 'streaming')"
 )
+READ = "encode(pg_read_binary_file('{}', 0, 8192, true), 'hex')"
 # A replica begins to stream only when it has replayed all WAL on its disk, also after a crash. So
-# this is at least what it has confirmed, unless it was re-created.
-CONFIRMED = f"""SELECT {RECEIVED} WHERE pg_is_in_recovery() AND '' = coalesce(substring(
-    encode(pg_read_binary_file('backup_label.old', 0, 8192, true), 'escape'), '{OF_BACKUP}'), '')"""
+# this is at least what it has confirmed, unless its data was replaced.
+CONFIRMED = f"""SELECT {RECEIVED}, {READ.format(origin.LABEL)}, {READ.format(origin.GOAL)}
+    WHERE pg_is_in_recovery() AND pg_stat_file('{origin.REWINDING}', true) IS NULL"""
 
 
 def observe(settings: Settings, keys: Keys, is_thorough: bool = False) -> Candidate:
     """Return this member as a candidate. A thorough look also queries it and its followers."""
-    postgres, history = settings.postgres, list[Position]()
+    postgres, members, position = settings.postgres, len(settings.members), None
     with suppress(OSError):
-        history = postgres.history(WALDUMP_SECONDS)
-    received = postgres.query(f"SELECT {RECEIVED}") if is_thorough or not history else ""
+        position = postgres.position(WALDUMP_SECONDS)
+    received = postgres.query(f"SELECT {RECEIVED}") if is_thorough or not position else ""
     # After a crash, the received position grows while the member replays its WAL.
-    if received and not history:
-        history = postgres.with_forks(Position(postgres.timeline(), int(received)))
+    if received and not position and (timeline := postgres.timeline()):
+        position = Position(timeline, int(received))
     with suppress(OSError):
-        history = history or postgres.history()
-    position, followers = gate.trusted(keys, history), {}
-    if received and position and position == history[-1]:
+        position = position or postgres.position()
+    if not (position and postgres.remembers(position)):
+        return Candidate(settings.name, None, members)
+    followers = {}
+    if received:
         for name, lsn in _followers(settings, keys).items():
             followers[name] = position if lsn <= int(received) else position._replace(lsn=lsn)
-    members = len(settings.members)
-    return Candidate(settings.name, position, members, 0, followers, postgres.has_forgotten())
+    return Candidate(settings.name, position, members, 0, followers)
 
 
 def _followers(settings: Settings, keys: Keys) -> dict[str, int]:
@@ -53,8 +55,11 @@ def _followers(settings: Settings, keys: Keys) -> dict[str, int]:
     for row in (postgres.query(STREAMING) or "").splitlines():
         name, _, address = row.rpartition("|")
         is_silent = address and address == keys.address(name) and name not in gate.reports(keys)
-        if is_silent and (lsn := postgres.query(CONFIRMED, address, settings.remote_login)):
-            followers[name] = int(lsn)
+        if is_silent and (answer := postgres.query(CONFIRMED, address, settings.remote_login)):
+            lsn, *files = answer.split("|")
+            goal = origin.goal(*(bytes.fromhex(each).decode(errors="replace") for each in files))
+            if goal is not None and int(lsn) >= goal:
+                followers[name] = int(lsn)
     return followers
 
 

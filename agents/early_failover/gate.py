@@ -15,11 +15,14 @@ This also holds for commits that the old primary acknowledges later, such as aft
 needs the confirmation of a covered member, and those have confirmed nothing after their report.
 
 The record only moves forward. A primary that it has left behind is stopped, and has to pass the
-gate like any other member, even if its Patroni has taken the lock again.
+gate like any other member, even if its Patroni has taken the lock again. A member that contradicts
+the record does not count.
+
+All of this applies to quorum commit. In Patroni's other modes, its election decides alone.
 """
 
 import json
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum, auto
@@ -39,7 +42,7 @@ class Position(NamedTuple):
     """Where WAL ends.
 
     A later timeline is ahead of any position on an earlier one: its primary has passed the gate, so
-    the WAL that it has left behind has no acknowledged commit. `trusted` has the exception.
+    the WAL that it has left behind has no acknowledged commit.
     """
 
     timeline: int
@@ -107,17 +110,16 @@ def is_overtaken(keys: Keys, name: str, timeline: int) -> bool:
     return keys.is_synchronous and name != last.name and 0 < timeline <= last.timeline
 
 
-def trusted(keys: Keys, history: Sequence[Position]) -> Position | None:
-    """Return a member's position, given where each of its timelines ends.
+def contradicts(keys: Keys, name: str, position: Position) -> bool:
+    """Return whether a member's WAL does not fit the record.
 
-    A replica that was promoted by hand has a timeline that the last primary has never had. That
-    primary may have gone on to acknowledge commits, so only the WAL before the fork counts.
+    A later timeline means that a replica was promoted by hand, or that etcd has returned to older
+    data. The commits are on the earlier timeline in one case, and on the later one in the other, so
+    a person has to decide. A recorded primary with too little WAL has got an older data directory.
     """
     last = last_primary(keys)
-    is_known = last.is_promoted and last.position and last.position.timeline == last.timeline
-    if is_known and last.name == keys.sync_leader:
-        history = [end for end in history if end.timeline <= last.timeline] or history
-    return history[-1] if history else None
+    has_shrunk = name == last.name and last.position is not None and position < last.position
+    return has_shrunk or 0 < last.timeline < position.timeline
 
 
 # --- what each member does --------------------------------------------------------------------
@@ -131,9 +133,9 @@ class Member:
     + fence: the addresses that it is fenced from
     + is_primary: its PostgreSQL runs as a primary, or may do so
     + timeline: of such a primary; 0 if unknown
-    + follows_leader: it streams from the member that holds the lock
+    + source: the address that it streams from
     + was_unfenced: its fence was missing for a while, so its report may be too low
-    + may_report: its fence would survive a reboot, and its disk has all that it has confirmed
+    + may_report: its fence would survive a reboot
     """
 
     name: str
@@ -141,7 +143,7 @@ class Member:
     fence: frozenset[str] = frozenset()
     is_primary: bool = False
     timeline: int = 0
-    follows_leader: bool = False
+    source: str = ""
     was_unfenced: bool = False
     may_report: bool = True
 
@@ -160,10 +162,13 @@ def fence_of(keys: Keys, member: Member) -> frozenset[str]:
 
     These include an overtaken primary that holds the lock: Patroni would rewind this member to it.
     """
-    leader = keys.member(keys.leader)
-    timeline = integer(leader.get("timeline")) if leader.get("role") == "primary" else 0
-    if is_overtaken(keys, keys.leader, timeline):
+    is_primary = keys.member(keys.leader).get("role") == "primary"
+    if is_primary and is_overtaken(keys, keys.leader, keys.timeline(keys.leader)):
         return member.others
+    # A cascading replica streams from this member, which is no old primary on the last timeline.
+    upstream = str(keys.tags(member.name).get("replicatefrom"))
+    if is_settled(keys) and 0 < last_primary(keys).timeline <= keys.timeline(upstream):
+        return member.others - {keys.leader_address, keys.address(upstream)}
     return member.others - {keys.leader_address}
 
 
@@ -176,6 +181,8 @@ def next_step(keys: Keys, member: Member) -> Step:
     if keys.leader == member.name:
         last = last_primary(keys)
         is_recorded = is_settled(keys) and last.is_current and last.is_promoted
+        # PostgreSQL can skip a timeline's number, and a standby leader follows those of its source.
+        is_recorded = is_recorded and last.timeline >= keys.timeline(member.name)
         if not is_recorded and (member.is_primary or keys.follows_other_site):
             return Step.RECORD
         return Step.LIFT if member.fence and is_recorded else Step.WAIT
@@ -188,16 +195,11 @@ def next_step(keys: Keys, member: Member) -> Step:
     if has_candidate:
         is_due = member.was_unfenced or member.name not in reports(keys)
         return Step.REPORT if is_due and member.may_report and not member.is_primary else Step.WAIT
-    # Until it streams from the new primary, its Patroni may be frozen or without etcd, and its
-    # PostgreSQL would return to the old one.
-    has_left = member.follows_leader or _reads_only_archive(keys, member.name)
+    # Until it streams through its fence, its Patroni may be frozen or without etcd, and its
+    # PostgreSQL would return to the old primary. A delayed replica connects to no member.
+    is_delayed = is_true(keys.tags(member.name).get("nostream"))
+    has_left = is_delayed or member.source in member.others - member.fence
     return Step.LIFT if member.fence and has_left else Step.WAIT
-
-
-def _reads_only_archive(keys: Keys, name: str) -> bool:
-    """Return whether a member is a delayed replica. Its Patroni connects it to no primary."""
-    tags = keys.member(name).get("tags")
-    return isinstance(tags, dict) and is_true(tags.get("nostream"))
 
 
 def report(keys: Keys, name: str, position: Position) -> Transaction:
@@ -207,7 +209,8 @@ def report(keys: Keys, name: str, position: Position) -> Transaction:
 
 def record(keys: Keys, name: str, position: Position | None) -> Transaction:
     """Return the record of a primary, whose position was measured after /sync was read."""
-    value = _record(keys, name, position, position.timeline if position else 0)
+    timeline = max(position.timeline if position else 0, keys.timeline(name))
+    value = _record(keys, name, position, timeline)
     return Transaction([LOCK, SYNC, PRIMARY], {PRIMARY: value})
 
 
@@ -227,12 +230,12 @@ def reports(keys: Keys) -> dict[str, Position]:
 class Candidate:
     """What the member that holds the lock has observed.
 
+    + position: None if it is unknown, or may be less than this member has confirmed
     + members: how many the inventory has. Dedicated replicas count, too: one may have confirmed
       commits before it got its purpose.
     + waited: for how many seconds it has been at the gate
     + followers: the positions of members that stream from it. That replaces a fence and a report:
       their Patroni returns them to another member only if that one holds the lock.
-    + has_forgotten: it was re-created from a backup, and may lack what it has confirmed
     """
 
     name: str
@@ -240,7 +243,6 @@ class Candidate:
     members: int
     waited: float = 0.0
     followers: Mapping[str, Position] = field(default_factory=dict)
-    has_forgotten: bool = False
 
 
 class Verdict(NamedTuple):
@@ -275,23 +277,21 @@ def verdict(keys: Keys, candidate: Candidate) -> Verdict:
     if keys.leader != name:
         return Verdict(False, f"{name} does not hold the leader lock")
     if not keys.is_synchronous:
-        return Verdict(True, "commits have not waited for replicas")
+        return Verdict(True, "commits have not waited for a quorum")
+    if position and contradicts(keys, name, position):
+        return Verdict(False, f"the WAL of {name} contradicts the record of the last primary")
     if is_settled(keys) and last.is_promoted:
         return Verdict(True, f"{name} has been the primary since it took the leader lock")
     if position is None:
-        is_final = candidate.waited >= REPORT_SECONDS
-        return Verdict(False if is_final else None, f"could not read the end of the WAL on {name}")
-    positions = {**candidate.followers, **reports(keys), name: position}
-    if candidate.has_forgotten:
-        del positions[name]
-    if last.position and positions.get(last.name, last.position) < last.position:
-        # The last primary's data directory was replaced by an older one.
-        del positions[last.name]
+        reason = f"the WAL of {name} is unreadable or incomplete"
+        return Verdict(False if candidate.waited >= REPORT_SECONDS else None, reason)
+    known = {**candidate.followers, **reports(keys), name: position}
+    positions = {each: end for each, end in known.items() if not contradicts(keys, each, end)}
     covered = sorted(each for each in positions if positions[each] <= position)
     if has_all_commits(keys, covered, position, candidate.members):
         return Verdict(True, f"{name} has all WAL of {', '.join(covered)}")
-    best = max(positions, key=positions.__getitem__, default="")
-    if best and has_all_commits(keys, positions, positions[best], candidate.members):
+    best = max(positions, key=positions.__getitem__)
+    if has_all_commits(keys, positions, positions[best], candidate.members):
         is_final = candidate.waited >= REPORT_SECONDS or {*keys.voters} <= positions.keys()
         return Verdict(False if is_final else None, f"{best} has WAL that {name} lacks")
     return Verdict(False if candidate.waited >= keys.ttl else None, _unknown(keys, positions))

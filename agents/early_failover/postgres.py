@@ -16,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from ..common import origin
 from .gate import Position
 
 # Of a page of WAL: magic number, flags, timeline, and the position of the page.
@@ -26,8 +27,6 @@ END = re.compile(r"WAL statistics between \S+ and (\w+)/(\w+):")
 SESSION, WAL_SENDER = rb"^(?!.* walsender ).*(\[local\]|\(\d+\))", rb" walsender "
 SENDER = "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'"
 COMMAND_SECONDS, QUERY_SECONDS = 20, 3
-# Matches the label of a backup. pg_rewind and pg_basebackup copy all WAL that the primary has.
-OF_BACKUP = r"LABEL: (?!pg_basebackup)."
 # This flushes a record of WAL. It needs no table, and does not wait for a replica.
 COMMIT = "pg_logical_emit_message(true, 'pgha', 'test')"
 # Other roles may be able to create functions in the database postgres.
@@ -191,18 +190,11 @@ class Postgres:
             ).strip()
         return None
 
-    def has_forgotten(self) -> bool:
-        """Return whether its data is from a backup, and has not caught up with a primary since.
-
-        PostgreSQL renames the label when its recovery begins, and never reads it again.
-        """
-        for name in ("backup_label", "backup_label.old"):
-            with suppress(FileNotFoundError):
-                return bool(re.search(OF_BACKUP.encode(), (self.data_dir / name).read_bytes()))
-        return False
-
-    def note_caught_up(self) -> None:
-        (self.data_dir / "backup_label.old").unlink(missing_ok=True)
+    def remembers(self, position: Position) -> bool:
+        """Return whether WAL up to this position has all that this member has ever confirmed."""
+        goal = origin.goal_of(self.data_dir)
+        is_rewinding = os.path.lexists(self.data_dir / origin.REWINDING)
+        return goal is not None and position.lsn >= goal and not is_rewinding
 
     def timeline(self) -> int:
         """Return the last timeline with WAL on its disk, or 0."""
@@ -210,29 +202,20 @@ class Postgres:
             return int(next(self._used_segments(), "0")[:8], 16)
         return 0
 
-    def history(self, seconds: float = COMMAND_SECONDS) -> list[Position]:
-        """Return where its timelines end, last its last complete record; [] if that is unknown."""
+    def position(self, seconds: float = COMMAND_SECONDS) -> Position | None:
+        """Return where the last complete record on its disk ends, or None if that is unknown."""
         # While a member is re-created or rewound, its disk does not show what it has confirmed.
         has_data = (self.data_dir / "global/pg_control").exists()
         if not has_data or (self.data_dir / "backup_label").exists():
-            return []
+            return None
         last = ""
         # No record begins in the last segments if a long one ends there.
         for first in self._used_segments():
             last = last if last[:8] == first[:8] else first
             arguments = ("--stats", "-p", self.data_dir / "pg_wal", first, last)
             if end := END.search(self._run("pg_waldump", *arguments, seconds=seconds)):
-                return self.with_forks(Position(int(first[:8], 16), _lsn(end[1], end[2])))
-        return []
-
-    def with_forks(self, end: Position) -> list[Position]:
-        """Return where the ancestors of a timeline end, and then its own end."""
-        forks = []
-        with suppress(OSError):  # the first timeline has no such file
-            text = (self.data_dir / f"pg_wal/{end.timeline:08X}.history").read_text(errors="ignore")
-            forks = re.findall(r"^(\d+)\t([0-9A-F]+)/([0-9A-F]+)", text, re.MULTILINE)
-        ends = [Position(int(timeline), _lsn(high, low)) for timeline, high, low in forks]
-        return [*ends, end] if end.timeline else []
+                return Position(int(first[:8], 16), origin.lsn(end[1], end[2]))
+        return None
 
     def _used_segments(self) -> Iterator[str]:
         """Yield the names of segments, the last one first, without those that wait to be reused."""
@@ -262,10 +245,6 @@ class Postgres:
         except subprocess.TimeoutExpired:
             raise TimeoutError(f"{program} did not end") from None
         return done.stdout.decode(errors="replace")
-
-
-def _lsn(high: str, low: str) -> int:
-    return int(high, 16) << 32 | int(low, 16)
 
 
 def _children(parent: int, pattern: bytes) -> list[int]:

@@ -14,6 +14,7 @@ from pathlib import Path
 from select import select
 from threading import Event, Thread
 
+from ..common import files, origin
 from ..common.etcd import EtcdError
 from ..common.keys import LOCK, Key, Keys, integer
 from ..common.mounts import restart_after_change
@@ -47,8 +48,6 @@ class Service:
             lambda: self.settings, self.dcs, self.status, self.woken.set, is_early, replaces_hanging
         )
         self.lock, self.stopped_for = Key(), Key(revision=-1)
-        # Of a member that was re-created: how much WAL it needs to have all that it has confirmed.
-        self.goal = 0
         # Of this member as a candidate: what it has observed, and since when a pre_promote waits.
         self.candidate: gate.Candidate | None = None
         self.waiting: list[tuple[float, socket.socket]] = []
@@ -132,7 +131,7 @@ class Service:
             self.answer(keys, client, time.monotonic() - since)
         self.status.set(status.GATE, self.state(keys))
         self.take_step(keys)
-        self.follow_recreation(keys)
+        self.supply_goal(keys)
 
     def state(self, keys: Keys) -> str:
         if self.settings.has_gate and (reason := gate.obstacle(keys, len(self.settings.members))):
@@ -149,8 +148,7 @@ class Service:
         member = gate.Member(
             name, self.others, fence.addresses, is_primary,
             postgres.timeline() if is_primary and gate.last_primary(keys).name != name else 0,
-            bool(may_lift) and postgres.query(SENDER) == keys.leader_address,
-            self.was_unfenced, fence.is_sound and not postgres.has_forgotten(),
+            (postgres.query(SENDER) or "") if may_lift else "", self.was_unfenced, fence.is_sound,
         )  # fmt: skip
         step = gate.next_step(keys, member)
         if step is gate.Step.STOP:
@@ -161,32 +159,29 @@ class Service:
                 self.stopped_for = keys[LOCK]
                 print("stopped PostgreSQL: another member has replaced it as the primary")
         elif step is gate.Step.RECORD:
-            history = list[gate.Position]()
+            position = None
             with suppress(OSError):  # a record without a position is better than none
-                history = postgres.history()
-            self.dcs.commit(gate.record(keys, name, max(history, default=None)), keys)
+                position = postgres.position()
+            self.dcs.commit(gate.record(keys, name, position), keys)
         elif step is gate.Step.FENCE:
             fence.set(gate.fence_of(keys, member))
             self.woken.set()
-        elif step is gate.Step.REPORT and (position := gate.trusted(keys, postgres.history())):
-            self.dcs.commit(gate.report(keys, name, position), keys)
-            self.was_unfenced = False
+        elif step is gate.Step.REPORT:
+            if (position := postgres.position()) and postgres.remembers(position):
+                self.dcs.commit(gate.report(keys, name, position), keys)
+                self.was_unfenced = False
         elif step is gate.Step.LIFT:
             fence.set(frozenset())
         elif keys.leader == name and not gate.is_settled(keys):  # while Patroni gets ready
             self.candidate = self.candidate or candidate.observe(self.settings, keys)
 
-    def follow_recreation(self, keys: Keys) -> None:
-        """Let a re-created member report again when it has what the primary had after its start."""
-        own, postgres = keys.member(self.settings.name), self.settings.postgres
-        if not (
-            gate.is_settled(keys) and own.get("state") == "running" and postgres.has_forgotten()
-        ):
-            self.goal = 0
-            return
-        self.goal = self.goal or integer(keys.member(keys.leader).get("xlog_location"))
-        if 0 < self.goal <= integer(own.get("xlog_location")):
-            postgres.note_caught_up()
+    def supply_goal(self, keys: Keys) -> None:
+        """Store the primary's position in data that pgha-create-replica has not restored."""
+        data = self.settings.postgres.data_dir
+        is_running = keys.member(self.settings.name).get("state") == "running"
+        if gate.is_settled(keys) and is_running and origin.goal_of(data) is None:
+            position = integer(keys.member(keys.leader).get("xlog_location"))
+            files.replace(data / origin.GOAL, origin.lsn_text(position) + "\n")
 
     def answer(self, keys: Keys, client: socket.socket, waited: float) -> None:
         """Give pre_promote its verdict, as soon as there is one."""

@@ -6,9 +6,6 @@ PROGRAM, SETTINGS = "/usr/local/bin/pgha-findings", "/etc/pgha/findings.json"
 STATE = "/var/lib/pgha-pages"
 METRICS = "/run/pgha-findings/metrics"
 VERIFICATION = "pgha-verify-pages"
-# pgha-pg-rewind keeps both files while it runs. A reboot removes only the second.
-REWINDING = "/var/lib/pgha-early-failover/rewinding"
-REWINDING_SINCE_BOOT = "/run/postgresql/pgha-rewinding"
 STALE_CHANNEL = "pgha_stale"
 LEVELS = ("failed", "warning", "ok")
 

@@ -1,26 +1,28 @@
-"""Re-create a replica whose host stopped during pg_rewind, which leaves its data inconsistent."""
+"""Re-create a replica whose pg_rewind was interrupted, which leaves its data inconsistent."""
 
 import subprocess
 from pathlib import Path
 
+from ..common import origin
 from .member import SECONDS, Member
-from .model import REWINDING, REWINDING_SINCE_BOOT, Settings
+from .model import Settings
+
+SOURCES = ("primary", "standby_leader")
 
 
 def repair(settings: Settings) -> None:
-    if not Path(REWINDING).exists() or Path(REWINDING_SINCE_BOOT).exists():
+    if not origin.is_half_rewound(Path(settings.data_dir)):
         return
     member = Member(settings)
-    leaders = (each for each in member.members if each["role"].endswith("leader"))
-    running = [each["name"] for each in leaders if each["state"] in ("running", "streaming")]
-    if not running or member.status.get("pause"):  # keep the data while there may be no other
+    if member.status.get("pause") or member.status.get("state") == "creating replica":
         return
-    # If this member is the primary, a restore has replaced the half-rewound data.
-    if member.name not in running:
-        print("re-creating this replica: its host has stopped during pg_rewind")
-        config, scope = member.expected["patroni_config"], member.gate["patroni"]["scope"]
-        command = ["patronictl", "-c", config, "reinit", "--force", scope, member.name]
-        output = subprocess.check_output(command, text=True, timeout=2 * SECONDS, cwd="/")
-        if "Success: " not in output:  # patronictl exits with 0 even if Patroni refuses
-            raise RuntimeError(output.strip().rpartition("\n")[2])
-    Path(REWINDING).unlink()
+    # Keep the data while there may be no other. Patroni also calls a mere candidate "leader".
+    others = (each["host"] for each in member.members if each["name"] != member.name)
+    if not any(member.api("/patroni", each).get("role") in SOURCES for each in others):
+        return
+    print("re-creating this replica: its last pg_rewind was interrupted")
+    config, scope = member.expected["patroni_config"], member.gate["patroni"]["scope"]
+    command = ["patronictl", "-c", config, "reinit", "--force", scope, member.name]
+    output = subprocess.check_output(command, text=True, timeout=2 * SECONDS, cwd="/")
+    if "Success: " not in output:  # patronictl exits with 0 even if Patroni refuses
+        raise RuntimeError(output.strip().rpartition("\n")[2])

@@ -7,9 +7,9 @@ from pathlib import PurePosixPath
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.common.origin import REWINDING
 from agents.early_failover import fence
 from agents.early_failover.settings import PRE_PROMOTE
-from agents.findings.model import REWINDING, REWINDING_SINCE_BOOT
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
 from facts.patroni import PatroniCluster, PatroniStatus
@@ -180,8 +180,8 @@ def desired_files(node: Node, secrets: Secrets, has_service: bool) -> list[File 
     cluster = node.cluster
     key = f"{cluster.key_prefix}leader"
     wait_new_leader = files.render("patroni/pgha-wait-new-leader.j2", etcdctl=ETCDCTL, key=key)
-    programs, marks = node.platform.postgresql_bin, (REWINDING, REWINDING_SINCE_BOOT)
-    pg_rewind = files.render("patroni/pgha-pg-rewind.j2", bin=programs, marks=marks)
+    programs = node.platform.postgresql_bin
+    pg_rewind = files.render("patroni/pgha-pg-rewind.j2", bin=programs, mark=REWINDING)
     return [
         Directory(cluster.postgresql.data_dir, "postgres", "postgres", "700"),
         *wal_directory.desired_files(node),

@@ -8,6 +8,7 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.common import origin
 from agents.early_failover.status import VOTED
 from facts.files import ComponentState
 from facts.pgbackrest import PgbackrestInfo, Repository
@@ -64,6 +65,7 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         curl=PATRONI_CURL,
         rest_url=cluster.rest_url(node.host),
         wal_script=cluster.wal_script,
+        goal=origin.GOAL,
     )
     config = _database_config(node, secrets, [*repositories.by_number(cluster)], SPOOL)
     desired: list[File | Directory] = [

@@ -13,6 +13,7 @@ It makes one assumption about time. A frozen primary that renews the lock, altho
 has passed the gate, is stopped by its service before it acknowledges a commit.
 
 Verdicts, passages and that stop are decided by the functions of the service itself.
+timeline_model.py has several failovers in a row, and an etcd that goes back to older data.
 """
 
 import json
@@ -338,7 +339,7 @@ class Etcd(NamedTuple):
 def passes(
     etcd: Etcd, reports: tuple[tuple[str, int], ...], position: int, members: int, forgot: bool
 ) -> bool:
-    candidate = gate.Candidate(etcd.leader, Position(1, position), members, has_forgotten=forgot)
+    candidate = gate.Candidate(etcd.leader, None if forgot else Position(1, position), members)
     return bool(gate.verdict(etcd.keys(reports), candidate).passes)
 
 

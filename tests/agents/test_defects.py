@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from agents.common import keys
+from agents.common import keys, origin
 from agents.early_failover import gate, votes
 from agents.site_guard import protocol
 from tests.defects.inputs import INPUTS, OF_SITE_GUARD
@@ -17,6 +17,7 @@ from tests.support.clusters import ROOT
 pytestmark = pytest.mark.slow
 
 SOURCES = [*(ROOT / "agents/early_failover").glob("*.py"), ROOT / "agents/common/keys.py"]
+IN_DATA = {origin.LABEL, origin.GOAL, origin.REWINDING}
 
 
 def test_the_service_survives_each_defect():
@@ -54,7 +55,7 @@ def inputs_in(source):
 
 
 def test_each_input_of_the_code_is_listed():
-    used = {name for path in SOURCES for name in inputs_in(path.read_text()) if name}
+    used = {name for path in SOURCES for name in inputs_in(path.read_text()) if name} | IN_DATA
     assert {"pg_waldump", "ss", "ttl", "gate/reports/", "/proc/net/tcp", "pg_tblspc"} <= used
     assert used - {name for names in INPUTS.values() for name in names} == set()
 

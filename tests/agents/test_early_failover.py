@@ -290,21 +290,22 @@ FOLLOWING = keys("node2", QUORUM | {"standby_cluster": {"host": "a"}})
     [
         (keys(), REPLICA, Step.WAIT),
         (keys(""), REPLICA, Step.WAIT),
-        (keys(""), replace(FENCED, follows_leader=True), Step.WAIT),
+        (keys(""), replace(FENCED, source=NODE2), Step.WAIT),
         (ELECTED, REPLICA, Step.FENCE),
         (keys("node2", running=(1, 3)), REPLICA, Step.WAIT),
         (keys("node2", sync={}), REPLICA, Step.WAIT),
         (FOLLOWING, REPLICA, Step.WAIT),
         (ELECTED, FENCED, Step.REPORT),
-        (reported(ELECTED, node3=100), replace(FENCED, follows_leader=True), Step.WAIT),
+        (reported(ELECTED, node3=100), replace(FENCED, source=NODE2), Step.WAIT),
         (reported(ELECTED, node3=100), replace(FENCED, was_unfenced=True), Step.REPORT),
         (after(reported(ELECTED, node3=100), {LOCK: "node2"}), FENCED, Step.REPORT),
         (ELECTED, replace(FENCED, may_report=False), Step.WAIT),
         (HAS_PASSED, FENCED, Step.WAIT),
-        (HAS_PASSED, replace(FENCED, follows_leader=True), Step.LIFT),
+        (HAS_PASSED, replace(FENCED, source=NODE2), Step.LIFT),
         (HAS_PASSED, Member("node2", frozenset(), is_primary=True), Step.RECORD),
         (PROMOTED, FENCED, Step.WAIT),
-        (PROMOTED, replace(FENCED, follows_leader=True), Step.LIFT),
+        (PROMOTED, replace(FENCED, source=NODE1), Step.WAIT),
+        (PROMOTED, replace(FENCED, source=NODE2), Step.LIFT),
         # The old primary has its lock back, so the fence must let it pass.
         (keys(), FENCED, Step.FENCE),
         (keys("node3"), FENCED, Step.WAIT),
@@ -362,10 +363,10 @@ ONE_VOTER, ALONE = {"sync_standby": "node2", "quorum": 0}, {"sync_standby": None
         (reported(with_sync(**ONE_VOTER), node3=151), 150, 0, False, "node3 has WAL"),
         (reported(with_sync(**ALONE), node3=150), 150, 0, None, "may be only on node1"),
         (reported(with_sync(**ALONE), node1=150), 150, 0, True, "node1, node2"),
-        (keys("node2", sync={}), 0, 0, True, "commits have not waited for replicas"),
+        (keys("node2", sync={}), 0, 0, True, "commits have not waited for a quorum"),
         (HAS_PASSED, 150, 0, True, "node2 has all WAL of node2"),
         (PROMOTED, 0, 0, True, "has been the primary since it took the leader lock"),
-        (ELECTED, 0, 2, False, "could not read the end of the WAL on node2"),
+        (ELECTED, 0, 2, False, "the WAL of node2 is unreadable or incomplete"),
         (keys("node3"), 150, 0, False, "node2 does not hold the leader lock"),
     ],
 )
@@ -375,8 +376,11 @@ def test_verdict(state, lsn, waited, passes, reason):
 
 
 def test_a_later_timeline_is_ahead_of_more_wal_on_an_earlier_one():
-    state = after(ELECTED, gate.report(ELECTED, "node3", Position(2, 120)))
-    assert not passes(state)
+    state = after(PROMOTED, {LOCK: "node1"})
+    state = after(state, gate.report(state, "node3", Position(2, 220)))
+    assert gate.verdict(state, Candidate("node1", Position(1, 900), 3, 2)) == (
+        False, "node3 has WAL that node1 lacks",
+    )  # fmt: skip
 
 
 def passes(state, name="node2", position=(1, 150), members=3, **more):
@@ -424,22 +428,44 @@ def test_a_passage_without_a_promotion_does_not_block_the_next_candidate():
     assert passes(reported(state, node4=150, node5=150), "node3", members=5)
 
 
-def test_a_timeline_that_was_begun_by_hand_counts_up_to_its_fork():
-    history = [Position(1, 100), Position(2, 900)]
-    assert gate.trusted(ELECTED, history) == (1, 100)
-    assert gate.trusted(HAS_PASSED, history) == gate.trusted(PROMOTED, history) == (2, 900)
+def test_a_member_on_a_later_timeline_than_the_record_does_not_count():
+    state = after(ELECTED, gate.report(ELECTED, "node3", Position(2, 120)))
+    assert gate.verdict(state, Candidate("node2", Position(1, 150), 3, 20)) == (
+        False, "the last commit may be only on node1 and node3",
+    )  # fmt: skip
 
 
-def test_a_record_from_before_the_first_wal_of_a_new_timeline_distrusts_no_timeline():
-    state = after(HAS_PASSED, gate.record(HAS_PASSED, "node2", Position(1, 150)))
-    state = after(state, {SYNC: json.dumps(VOTERS | {"leader": "node2"})})
-    assert gate.trusted(state, [Position(1, 150), Position(3, 900)]) == (3, 900)
+@pytest.mark.parametrize("state", [keys(), after(keys(), {LOCK: "node1"})])
+@pytest.mark.parametrize("position", [(2, 600), (1, 99)])
+def test_a_recorded_primary_that_contradicts_its_record_is_refused(state, position):
+    """It still holds the lock, or has taken it again."""
+    assert passes(state, "node1")
+    assert gate.verdict(state, Candidate("node1", Position(*position), 3)) == (
+        False, "the WAL of node1 contradicts the record of the last primary",
+    )  # fmt: skip
 
 
-def test_a_member_that_has_lost_its_data_does_not_count():
-    assert passes(reported(ELECTED, node3=150))
-    assert not passes(reported(ELECTED, node3=150), has_forgotten=True)
+@pytest.mark.parametrize("config", [QUORUM, FOLLOWING.document(CONFIG)])
+def test_the_record_follows_the_timeline_that_patroni_reports(config):
+    member = json.dumps(keys().member("node1") | {"timeline": 3})
+    state = after(keys(config=config), {"members/node1": member})
+    assert gate.next_step(state, OLD) is Step.RECORD
+    state = after(state, gate.record(state, "node1", None))
+    assert (gate.last_primary(state).timeline, gate.next_step(state, OLD)) == (3, Step.WAIT)
+
+
+def test_a_last_primary_with_older_data_does_not_count():
+    assert passes(reported(keys("node2", sync=VOTERS | ALONE), node1=100))
     assert not passes(reported(keys("node2", sync=VOTERS | ALONE), node1=99))
+
+
+@pytest.mark.parametrize(("timeline", "fence"), [(1, {NODE1}), (2, set())])
+def test_a_cascading_replica_may_stream_from_a_member_on_the_last_timeline(timeline, fence):
+    upstream = json.dumps(keys().member("node1") | {"timeline": timeline})
+    tagged = json.dumps({"tags": {"replicatefrom": "node1"}})
+    state = after(PROMOTED, {"members/node1": upstream, "members/node3": tagged})
+    assert gate.fence_of(state, REPLICA) == fence
+    assert gate.fence_of(after(state, {LOCK: "node2"}), REPLICA) == {NODE1}
 
 
 def test_a_member_that_streams_from_the_candidate_needs_no_report():
@@ -458,8 +484,9 @@ def test_a_passage_depends_on_sync_and_changes_it():
     [
         ({"ttl": "30s", "synchronous_mode": "Quorum", "pause": "off"}, 45, False, True),
         ({"ttl": "25", "synchronous_mode": "false", "pause": "yes"}, 25, True, False),
-        ({"ttl": 5, "synchronous_mode": "on", "standby_cluster": {"slot": "a"}}, 20, False, True),
-        ({"synchronous_mode": True, "standby_cluster": {"host": "a"}}, 30, False, False),
+        ({"ttl": 5, "synchronous_mode": "on", "standby_cluster": {"slot": "a"}}, 20, False, False),
+        ({"synchronous_mode": "quorum", "standby_cluster": {"slot": "a"}}, 30, False, True),
+        ({"synchronous_mode": "quorum", "standby_cluster": {"host": "a"}}, 30, False, False),
         ([], 45, False, True),
     ],
 )

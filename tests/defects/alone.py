@@ -196,7 +196,7 @@ class Member:
 def damage(member, defect):
     kind, name, manner = defect
     if kind in ("file", "directory", "data", "kernel"):
-        path = member.data / name.format("00000001") if kind == "data" else member.path(name)
+        path = member.data / name if kind == "data" else member.path(name)
         damage_path(Path(name.format(member.postmaster.pid)) if kind == "kernel" else path, defect)
     elif kind == "key":
         damage_key(member.etcd, name + "node3" if name.endswith("/") else name, manner)
@@ -340,6 +340,8 @@ def has_stand_in(defect: Defect) -> bool:
 FATAL = {
     Defect("data", "standby.signal", MISSING),
     Defect("socket", "etcd", MISSING),
+    # Any such file is the mark of data that is half rewound.
+    *(Defect("data", "pgha-rewinding", manner) for manner in (EMPTY, MALFORMED)),
     *(Defect("key", name, UNWRITABLE) for name in ("sync", "gate/primary")),
     *(Defect("data", "pg_wal", manner) for manner in (MISSING, EMPTY, MALFORMED)),
 }

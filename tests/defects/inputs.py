@@ -23,7 +23,8 @@ INPUTS = {
     # In the data directory, and in /proc. PostgreSQL itself cannot work with their defects.
     "data": [
         "PG_VERSION", "postmaster.pid", "standby.signal", "backup_label", "backup_label.old",
-        "global/pg_control", "pg_wal", "pg_wal/archive_status", "pg_wal/{}.history", "pg_tblspc",
+        "global/pg_control", "pg_wal", "pg_wal/archive_status", "pg_tblspc", "pgha-catch-up",
+        "pgha-rewinding",
     ],
     "kernel": [
         "/proc", "/proc/net/tcp", "/proc/{}", "/proc/{}/comm", "cmdline", "io", "status",
@@ -82,7 +83,8 @@ class Defect(NamedTuple):
     @property
     def ends_quorum_commit(self) -> bool:
         """Return whether Patroni takes this for the order to replicate asynchronously."""
-        return self.name == "synchronous_mode"
+        is_on = self.manner.strip('"').lower() in ("true", "on", "quorum")
+        return self.name == "synchronous_mode" and not is_on
 
     @property
     def stops_the_gate(self) -> bool:

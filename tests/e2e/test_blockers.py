@@ -6,8 +6,9 @@ from contextlib import suppress
 import psycopg
 import pytest
 
-from agents.findings.model import REWINDING
+from agents.common.origin import REWINDING
 from chaos import steps
+from tests.defects import routine
 from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import broken
@@ -116,13 +117,21 @@ def test_a_member_that_loses_power_during_a_rewind_returns():
     old, _ = roles()
     bed.on(old, f"{needs.DIVERGE}; pkill -KILL -x postgres")
     # Files that were not flushed are empty after a power failure.
-    stop = f"until [ -e {REWINDING} ] && pkill -STOP -x pg_rewind; do sleep 0.02; done"
+    stop = f"until [ -e /data/pgdata/{REWINDING} ] && pkill -STOP -x pg_rewind; do sleep 0.02; done"
     bed.on(
         old, f"{stop}; truncate -s 0 /data/pgdata/global/pg_filenode.map /data/pgdata/backup_label"
     )
     bed.docker("restart", "-t", "0", bed.container(old))
     bed.wait_until("its return", bed.TARGET.is_healthy, deadlines.REJOIN)
     assert "re-creating this replica" in bed.on(old, "journalctl -n 20 -u pgha-findings")
+    assert bed.on(old, f"ls /data/pgdata | grep {REWINDING}", check=False) == ""
+
+
+def test_a_canceled_rewind_leaves_nothing_that_replaces_good_data():
+    old, _ = roles()
+    routine.cancel_rewind(bed.TARGET, [old])
+    bed.wait_until("its return", bed.TARGET.is_healthy, deadlines.REJOIN)
+    assert bed.on(old, f"pgrep pg_rewind; ls /data/pgdata | grep {REWINDING}", check=False) == ""
 
 
 def test_a_host_finishes_its_boot_without_a_quorum_of_etcd():

@@ -17,6 +17,7 @@ from agents.early_failover import fence
 from chaos import steps
 from chaos.catalogue import CUT_POWER
 from operations.patroni.early_failover import UNIT
+from tests.defects import routine
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
@@ -174,6 +175,21 @@ def test_a_replica_is_promoted_without_any_service(members) -> None:
         assert orders(new_primary(primary)) == [1]
     finally:
         take(steps.shell(f"systemctl start {UNIT}"), *replicas)
+
+
+@pytest.mark.long
+def test_a_replica_that_was_re_created_without_its_service_counts(members) -> None:
+    primary, _, replica = members
+    insert(1)
+    take(steps.shell(f"systemctl stop {UNIT}"), replica)
+    take(routine.REINIT, replica)
+    bed.wait_until("its return", bed.TARGET.is_healthy, deadlines.REJOIN)
+    assert "pgBackRest" in bed.on(replica, "cat /data/pgdata/backup_label.old")
+    take(CUT_POWER, primary)
+    try:
+        assert orders(new_primary(primary)) == [1]
+    finally:
+        take(steps.shell(f"systemctl start {UNIT}"), replica)
 
 
 @pytest.mark.long

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from agents.common import origin
 from operations.util import files
 from tests.support.archive_get import HISTORY, SEGMENT, UNREACHABLE, Archive
 
@@ -34,6 +35,7 @@ class Member:
             stanza="pgha",
             socket_dir=folder,
             other=None,
+            goal=origin.GOAL,
             curl="curl",
             rest_url="https://10.0.0.12:8008",
         )
@@ -75,6 +77,12 @@ def test_replica_is_restored_from_the_repository(member: Member) -> None:
     query = "psql -XAtq -d dbname=postgres user=replicator host=10.0.0.11 replication=true"
     assert member.log.read_text().startswith(f"{query} -c IDENTIFY_SYSTEM\n")
     assert (member.folder / "patroni.dynamic.json").read_text() == '{"ttl": 20}\n'
+
+
+def test_the_restored_data_has_the_position_of_the_primary(member: Member) -> None:
+    assert member.create().returncode == 0
+    (member.folder / origin.LABEL).write_text("START WAL LOCATION: 0/3000028\nLABEL: pgBackRest")
+    assert origin.goal_of(member.folder) == 0x5000028
 
 
 def test_a_replica_keeps_the_old_configuration_if_patroni_does_not_answer(member: Member) -> None:

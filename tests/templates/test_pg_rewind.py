@@ -1,10 +1,12 @@
 """The script that runs pg_rewind for Patroni, between two real servers."""
 
+import os
 import shutil
 import subprocess
 
 import pytest
 
+from agents.common import origin
 from operations.util import files
 from pgha.procedures.why.events import parse
 from tests.support.local_postgres import Server, needs_postgres, running_server
@@ -28,7 +30,10 @@ def test_a_rewind_logs_the_commits_that_it_discards_and_the_primary_writes_after
             old.sql("".join(f"CREATE TABLE t{number} ();" for number in range(commits)))
             old.run("pg_ctl", "stop", "-D", old.data)
             before = new.sql("SELECT txid_current()")
+            os.mkfifo(old.data / "like-the-mark")
             logged = rewind(old, new)
+            assert (old.data / "like-the-mark").is_fifo(), "pg_rewind would remove the mark"
+            assert not (old.data / origin.REWINDING).exists()
             assert int(new.sql("SELECT txid_current()")) == int(before) + 2
         finally:
             new.run("pg_ctl", "stop", "-D", new.data, "-m", "immediate")
@@ -44,9 +49,7 @@ def rewind(old, new):
     journal = old.home / "systemd-cat"
     journal.write_text("#!/bin/sh\ncat\n")
     journal.chmod(0o755)
-    script = files.render(
-        "patroni/pgha-pg-rewind.j2", bin=old.bin, marks=[old.home / "a", old.home / "b"]
-    )
+    script = files.render("patroni/pgha-pg-rewind.j2", bin=old.bin, mark=origin.REWINDING)
     source = f"host={new.home} port={new.port}"
     return subprocess.run(
         ["sh", "-c", script, "sh", "--no-sync", "-D", old.data, "--source-server", source],

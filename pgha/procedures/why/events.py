@@ -92,8 +92,9 @@ class Kind(Enum):
     PASSED = (
         "patroni", r"promotion allowed: (\S+ has all WAL of [\w.@/, -]+)", "the gate opens: {}")
     UNCHECKED = (
-        "patroni", "promotion allowed: (commits have not waited for replicas|a loss of commits was"
-        " accepted|pgha-early-failover.service does not answer)", "the gate opens, but {}")
+        "patroni", "promotion allowed: (commits have not waited for (?:replicas|a quorum)"
+        "|a loss of commits was accepted|pgha-early-failover.service does not answer)",
+        "the gate opens, but {}")
     REFUSED = (
         "patroni", r"promotion refused: ([\w.@/ -]+)", "the gate refuses the promotion: {}")
     ALONE = (
