@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
@@ -11,21 +12,34 @@ from facts import Fact
 from facts.as_owner import AS_OWNER
 
 
-class UnmetNeeds(Fact[list[Unmet] | None]):
-    """Return what a member lacks, or None if it cannot run the test.
+class Tested(NamedTuple):
+    """What a member lacks, and how many seconds ago that was tested."""
 
-    + is_new: otherwise, a recent result of the service will do
+    unmet: list[Unmet]
+    age: int = 0
+
+
+class UnmetNeeds(Fact[Tested | None]):
+    """Return the result of a member's readiness test, or None if it cannot run the test.
+
+    + is_new: otherwise, the result of a service that works will do
     """
 
     @override
     def command(self, is_new: bool) -> StringCommand:
-        recent = "" if is_new else f"find {READINESS} -mmin -2 -exec cat {{}} + | grep . || "
-        script = QuoteString(f"{recent}timeout {90 if is_new else 10} {PROGRAM} ready")
+        # The service sets the file's mtime to that of its oldest result.
+        recent = f'date +%s; find {READINESS} -cmin -2 -printf "%Ts\\n" -exec cat {{}} + | grep .'
+        test = f"timeout {90 if is_new else 10} {PROGRAM} ready"
+        script = QuoteString(test if is_new else f"{recent} || {test}")
         return StringCommand("cd / && runuser -u postgres -- sh -c", script, "2>/dev/null || true")
 
     @override
-    def process(self, output: list[str]) -> list[Unmet]:
-        return [Unmet(*each) for each in json.loads(output[-1])]
+    def process(self, output: list[str]) -> Tested | None:
+        *times, result = output
+        if result.isdigit():
+            return None
+        age = int(times[0]) - int(times[1]) if times[1:] else 0
+        return Tested([Unmet(*each) for each in json.loads(result)], age)
 
 
 class FailedLogins(Fact[dict[str, str]]):

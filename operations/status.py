@@ -34,12 +34,13 @@ from pgha.secrets import ca_rotation
 from pgha.settings.databases import READS
 from pgha.sites import site_report
 from pgha.tasks import State
-from pgha.text import count, listed, size, table, wrapped
+from pgha.text import count, duration, listed, size, table, wrapped
 from pgha.wal import SEGMENT_BYTES
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10
 WIDTH = 96
+OLD_SECONDS = 20  # from this age on, the status shows that of the readiness test
 BACKLOG_SECONDS = 120  # PostgreSQL retries failed archiving after a minute
 BACKLOG_HINT = 'See "WAL is not archived" in docs/backups.md.'
 
@@ -201,7 +202,8 @@ def _failover(node: Node, reported: Sequence[PatroniMember]) -> list[str]:
     verdict = None if run.task().locks else readiness.verdict(node, reported, is_new=False)
     if verdict is None:
         return []
-    lines = ["", f"Failover: {verdict.summary}"]
+    age = f" (tested {duration(verdict.age)} ago)" if verdict.age >= OLD_SECONDS else ""
+    lines = ["", f"Failover: {verdict.summary}{age}"]
     lines += ["  " + "\n    ".join(wrapped(problem, WIDTH)) for problem in verdict.problems]
     return lines + [
         f"    {line}" for line in wrapped(f"HINT: {verdict.hint}", WIDTH) if verdict.hint

@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 import ssl
 import subprocess
 import sys
@@ -73,15 +74,16 @@ class Member:
 
 def error_of(*command: str, success: int = 0) -> str:
     """Run a program, and return why it has failed, or ""."""
-    try:
-        done = subprocess.run(
-            command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            text=True, errors="replace", timeout=2 * SECONDS, cwd="/",
-        )  # fmt: skip
-    except subprocess.TimeoutExpired:
+    # This also ends the children of the program, such as ssh, and even if this process ends first.
+    limit = ("timeout", "--signal=KILL", str(2 * SECONDS))
+    done = subprocess.run(
+        [*limit, *command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT, text=True, errors="replace", cwd="/",
+    )  # fmt: skip
+    if done.returncode == -signal.SIGKILL:
         return "it does not end"
-    except OSError as error:
-        return str(error.strerror)
+    if done.stdout.startswith("timeout: "):  # it could not start the program
+        return done.stdout.strip().rpartition(": ")[2]
     # The time in a line would make each test a new series for Prometheus.
     message = re.sub(r"^.*?\b[A-Z]{3,}: +", "", done.stdout.strip().partition("\n")[0])[:250]
     return "" if done.returncode == success else message or f"exit status {done.returncode}"

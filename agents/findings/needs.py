@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from ..common import patroni
+from ..common import origin, patroni
 from ..common.keys import integer
 from . import postgres
 from .member import SECONDS, Member, error_of
@@ -33,6 +33,7 @@ def election(member: Member) -> Found:
         "nofailover": tags.get("nofailover"),
         "failover_priority: 0": integer(tags.get("failover_priority"), 1) <= 0,
         "nosync": tags.get("nosync") and member.gate["has_gate"],
+        "sync_priority: 0": integer(tags.get("sync_priority"), 1) <= 0 and member.gate["has_gate"],
     }
     for tag in filter(is_excluded.get, is_excluded):
         yield Unmet("tags", TAKE_OVER, f"Patroni has the tag {tag}")
@@ -87,6 +88,15 @@ def files(member: Member) -> Found:
         yield Unmet("files", stage, f"postgres cannot read and write {path}", _opening(path))
     if "pgpass" in member.config and _is_closed(path := Path(member.config["pgpass"])):
         yield Unmet("files", FOLLOW, f"Patroni cannot write {path}", _opening(path))
+
+
+def data(member: Member) -> Found:
+    reinit = f"Run `pgha reinit {member.name}`."
+    if origin.is_half_rewound(member.data):
+        yield Unmet("data", TAKE_OVER, "its last pg_rewind was interrupted", reinit)
+    elif member.gate["has_gate"] and origin.goal_of(member.data) is None:
+        problem = "its data was restored while pgha-early-failover was not running"
+        yield Unmet("data", TAKE_OVER, problem)
 
 
 def _is_closed(path: Path) -> bool:
@@ -152,11 +162,13 @@ def archive(member: Member) -> Found:
         for path in folder.glob("*.stop"):
             yield Unmet("archive", ARCHIVE, "`pgbackrest stop` was run", f"Remove {path} there.")
     # This logs in, and compares the archive with this database. No timeline has the number 0.
-    get = ["--no-archive-async", "--log-level-file=off", "archive-get", "00000000.history", "/none"]
+    # pgha-ssh-filter limits the time of a call with this ID.
+    get = ["--exec-id=pgha-readiness", "--no-archive-async", "--log-level-file=off"]
+    get += ["archive-get", "00000000.history", "/none"]
     for config in expected["push_configs"]:
         if error := error_of(*pgbackrest, f"--config={config}", *get, success=1):
             repair = f'{DEPLOY} If that lasts, see "WAL is not archived" in docs/backups.md.'
             yield Unmet("archive", ARCHIVE, f"it cannot reach a repository: {error}", repair)
 
 
-TESTS = (election, quorum, programs, files, server, logins, start, archive)
+TESTS = (election, quorum, programs, files, data, server, logins, start, archive)

@@ -1,52 +1,103 @@
 """Run the readiness test, and keep its result for `pgha status` and for Prometheus."""
 
 import json
+import os
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 from ..common import files
 from . import needs
+from .member import SECONDS as TIMEOUT_SECONDS
 from .member import Member
 from .model import READINESS, READINESS_METRICS, STAGES, TAKE_OVER, Settings, Unmet
 
 # An unmet need is tried again sooner, so that a passing one raises no alert.
-SECONDS, AGAIN_SECONDS = 60, 10
+SECONDS, AGAIN_SECONDS, LONGEST_SECONDS = 60, 10, 480
+
+Test = Callable[[Member], needs.Found]
+
+
+class Result(NamedTuple):
+    """What one of the tests has found, and when it has ended, by the monotonic clock.
+
+    + timeouts: how many of its runs in a row have waited in vain
+    """
+
+    unmet: list[Unmet]
+    ended: float
+    timeouts: int = 0
+
+    @property
+    def pause(self) -> float:
+        """Return the seconds until its next run. Each timeout may leave a process on a bad disk."""
+        if self.timeouts:
+            return min(SECONDS << (self.timeouts - 1), LONGEST_SECONDS)
+        return AGAIN_SECONDS if self.unmet else SECONDS
 
 
 def watch(settings: Settings) -> None:
+    results: dict[Test, Result] = {}
     while True:
-        began, unmet = time.monotonic(), test(settings)
-        time.sleep(max(AGAIN_SECONDS, 0 if unmet else began + SECONDS - time.monotonic()))
+        results = _update(settings, results)
+        due = min(each.ended + each.pause for each in results.values())
+        time.sleep(min(max(AGAIN_SECONDS, due - time.monotonic()), SECONDS))
 
 
 def test(settings: Settings) -> list[Unmet]:
     """Return what this member lacks now."""
+    return _unmet(_update(settings, {}))
+
+
+def _update(settings: Settings, before: Mapping[Test, Result]) -> dict[Test, Result]:
+    """Run the tests that are due, and write the results of all."""
     try:
         member = Member(settings)
     except (OSError, ValueError, LookupError) as error:
-        unmet = [Unmet("gate", TAKE_OVER, f"its settings or its certificate are unusable: {error}")]
-    else:
-        with ThreadPoolExecutor(len(needs.TESTS)) as pool:
-            results = pool.map(partial(_run, member), needs.TESTS if member.status else ())
-            unmet = [each for result in results for each in result]
-        if not member.status:
-            unmet = [Unmet("patroni", TAKE_OVER, "its Patroni does not answer", needs.NETWORK)]
-    with suppress(OSError):  # the service is stopped
-        files.replace(Path(READINESS), json.dumps(unmet) + "\n")
-        files.replace(Path(READINESS_METRICS), metrics(unmet))
-    return unmet
+        problem = f"its settings or its certificate are unusable: {error}"
+        unusable = Unmet("gate", TAKE_OVER, problem)
+        return _write({needs.election: Result([unusable], time.monotonic())})
+    if not member.status:
+        silent = Unmet("patroni", TAKE_OVER, "its Patroni does not answer", needs.NETWORK)
+        return _write({needs.election: Result([silent], time.monotonic())})
+    # Tests that have ended at about the same time stay together, and share the requests above.
+    soon = time.monotonic() + AGAIN_SECONDS / 2
+    kept = {key: each for key, each in before.items() if each.ended + each.pause > soon}
+    due = [each for each in needs.TESTS if each not in kept]
+    with ThreadPoolExecutor(len(needs.TESTS)) as pool:
+        results = kept | dict(zip(due, pool.map(partial(_run, member, before), due), strict=True))
+    return _write({each: results[each] for each in needs.TESTS})
 
 
-def _run(member: Member, test: Callable[[Member], needs.Found]) -> list[Unmet]:
+def _run(member: Member, before: Mapping[Test, Result], test: Test) -> Result:
+    began = time.monotonic()
     try:
-        return [*test(member)]
+        unmet = [*test(member)]
     except Exception as error:
         problem = f'the test "{test.__name__}" has failed: {error}'
-        return [Unmet("test", TAKE_OVER, problem, f"Look at `pgha logs {member.name}`.")]
+        unmet = [Unmet("test", TAKE_OVER, problem, f"Look at `pgha logs {member.name}`.")]
+    ended = time.monotonic()
+    if unmet and ended - began >= TIMEOUT_SECONDS:
+        return Result(unmet, ended, before[test].timeouts + 1 if test in before else 1)
+    return Result(unmet, ended)
+
+
+def _unmet(results: Mapping[Test, Result]) -> list[Unmet]:
+    return [each for result in results.values() for each in result.unmet]
+
+
+def _write(results: dict[Test, Result]) -> dict[Test, Result]:
+    """Write the results. The time of their file is that of the oldest one."""
+    oldest = time.time() - time.monotonic() + min(each.ended for each in results.values())
+    with suppress(OSError):  # the service is stopped
+        files.replace(Path(READINESS), json.dumps(_unmet(results)) + "\n")
+        os.utime(READINESS, (oldest, oldest))
+        files.replace(Path(READINESS_METRICS), metrics(_unmet(results)))
+    return results
 
 
 def metrics(unmet: Sequence[Unmet]) -> str:

@@ -28,7 +28,11 @@ PATIENT_SECONDS = 15  # for a member that has just started
 def verdict(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readiness.Verdict | None:
     """Return whether a failover would work; None if there can be none, or if it is due now."""
     members = [each for each in members if not node.cluster.host(each.name).is_dedicated]
-    return readiness.verdict(members, _test(node, members, is_new)) if members[1:] else None
+    if not members[1:]:
+        return None
+    needs, age = _test(node, members, is_new)
+    result = readiness.verdict(members, needs)
+    return result and result._replace(age=age)
 
 
 def requests(node: Node) -> list[Request]:
@@ -48,7 +52,7 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
     found = dict[str, readiness.Needs]()
 
     def has_candidate() -> bool:
-        needs = _test(node, members, is_new=True)
+        needs, _ = _test(node, members, is_new=True)
         found.update({name: readiness.obstacles(needs, old, name) for name in candidates})
         return not all(found.values())
 
@@ -61,7 +65,10 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
     return [name for name in candidates if not found[name]]
 
 
-def _test(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readiness.Needs:
+def _test(
+    node: Node, members: Sequence[PatroniMember], is_new: bool
+) -> tuple[readiness.Needs, int]:
+    """Return what the members lack, and the age of the oldest result in seconds."""
     cluster, healthy = node.cluster, {member.name for member in members if member.is_healthy}
     tested = [each for each in cluster.promotable_members if each.name in healthy]
     own = {
@@ -69,10 +76,11 @@ def _test(node: Node, members: Sequence[PatroniMember], is_new: bool) -> readine
     }
     others = [each for each in cluster.hosts if each.name in run.active_hosts()]
     logins = [gevent.spawn(_log_in, node, each, tested, is_new) for each in others]
-    needs = {name: [*found] for name, each in own.items() if (found := each.get()) is not None}
+    results = {name: result for name, each in own.items() if (result := each.get()) is not None}
+    needs = {name: [*result.unmet] for name, result in results.items()}
     for name, unmet in (pair for each in logins for pair in each.get().items()):
         needs.setdefault(name, []).append(unmet)
-    return needs
+    return needs, max((result.age for result in results.values()), default=0)
 
 
 def _log_in(node: Node, source: Host, members: Sequence[Host], is_new: bool) -> dict[str, Unmet]:

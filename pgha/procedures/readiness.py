@@ -1,4 +1,4 @@
-"""Whether the next failover would work. The alert FailoverWouldFail has the same rules."""
+"""Whether the next failover would work. readiness_queries.py has the same rules for Prometheus."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -19,10 +19,13 @@ EFFECTS = {
 
 
 class Verdict(NamedTuple):
+    """+ age: of the oldest result that it is based on, in seconds"""
+
     level: Literal["ok", "warning", "failed"]
     summary: str
     problems: Sequence[str] = ()
     hint: str = ""
+    age: int = 0
 
 
 def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:

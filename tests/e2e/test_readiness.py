@@ -52,6 +52,22 @@ def test_a_long_replay_is_named():
         bed.wait_until("its name", lambda: ("replay", "take over") in unmet(replica), 60)
 
 
+def test_a_repository_whose_disk_hangs_keeps_no_process_of_the_test():
+    _, (replica, _) = roles()
+    info = "/data/pgbackrest/archive/pgha/archive.info"
+    hang = f"mv {info} {info}.saved; mkfifo -m 666 {info}", f"mv {info}.saved {info}"
+    # The services begin new tests meanwhile, but each one is over after 20 s.
+    oldest = (
+        "ps -eo etimes,args | awk '/[e]xec-id=pgha-readiness/ { print $1 }' | sort -n | tail -1"
+    )
+    with checks.broken("pgbackrest", *hang):
+        for _ in range(2):
+            assert ("archive", "archive") in unmet(replica)
+        assert [int(bed.on(host, oldest) or 0) < 30 for host in ("pgbackrest", replica)] == [
+            True
+        ] * 2
+
+
 def test_status_check_and_alerts_agree_and_a_deploy_repairs_it():
     (primary, replicas), firing = roles(), 'ALERTS{alertname=~"Failover.*", alertstate="firing"}'
     with lacking(BREAKS["nofailover"]), lacking(BREAKS["revoke"]):

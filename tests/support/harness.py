@@ -47,6 +47,7 @@ from pyinfra_testing.util import get_command_string  # type: ignore[import-untyp
 from facts import DOWN
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState
+from facts.readiness import Tested
 from operations import firewall, pools
 from operations.findings import readiness
 from operations.packages.dnf import IMPORT_KEY
@@ -154,7 +155,7 @@ class FakeHost:
             "DnfEffects": {},
             "OtherFirewall": "",
             **dict.fromkeys(("PoolAction", "PoolerRows", "Checkpoint")),
-            "UnmetNeeds": [],
+            "UnmetNeeds": Tested([]),
             "FailedLogins": {},
         }
         # Read only while an operation waits.

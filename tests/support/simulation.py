@@ -21,6 +21,7 @@ from pyinfra.connectors.fake import FakeConnector
 
 from agents.site_guard import protocol
 from agents.site_guard.lag import Lag
+from facts import readiness
 from facts.bucket import Claim
 from facts.environment import HostEnvironment
 from facts.files import ComponentState, UnitState
@@ -148,10 +149,12 @@ class Simulation:
     def WalDisk(self, _: str, **__: Any) -> None:
         return None
 
-    def UnmetNeeds(self, _: str, **__: Any) -> list[Any]:
+    def UnmetNeeds(self, _: str, **__: Any) -> readiness.Tested:
+        return readiness.Tested([])
+
+    def PoolerRows(self, _: str, **__: Any) -> list[Any]:
         return []
 
-    PoolerRows = UnmetNeeds
     Checkpoint = AccessRules = FailedLogins = WalDisk
 
     def PoolAction(self, host: str, action: str) -> bool:
