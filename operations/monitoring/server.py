@@ -19,6 +19,7 @@ from pgha.dashboards import DASHBOARDS
 from pgha.errors import ClusterError
 from pgha.inventory import slot_name
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
+from pgha.procedures import readiness_queries
 from pgha.tls import CA_FILE, ServiceIdentity
 
 CONFIG, RULES = "/etc/prometheus/prometheus.yml", "/etc/prometheus/pgha-alerts.yml"
@@ -44,13 +45,6 @@ def configure_prometheus(node: Node) -> Commands:
         alertmanager=f"127.0.0.1:{ALERTMANAGER_PORT}",
     )
     rules = alerts(node.cluster)
-    page = files.render_brackets(
-        "monitoring/cluster.html.j2",
-        name=node.cluster.general.name,
-        durability=node.cluster.general.durability,
-        members=[host.name for host in node.cluster.postgres_members],
-        proxies=[host.name for host in node.cluster.haproxy_hosts],
-    )
     address = "0.0.0.0" if node.cluster.monitoring.page_networks else "127.0.0.1"  # noqa: S104
     arguments = (
         f"--config.file={CONFIG} --storage.tsdb.path=/var/lib/prometheus/pgha"
@@ -63,7 +57,7 @@ def configure_prometheus(node: Node) -> Commands:
         [
             File(RULES, rules, check="promtool check rules {}"),
             File(CONFIG, config, check="promtool check config {}"),
-            File(f"{PAGES}/cluster.html", page),
+            File(f"{PAGES}/cluster.html", live_page(node.cluster)),
             File(f"{PAGES}/alerts.html", alerts_page(node.cluster)),
         ],
     )
@@ -123,6 +117,18 @@ def linked_groups(cluster: Cluster) -> alert_rules.Groups:
     return groups
 
 
+def live_page(cluster: Cluster) -> str:
+    can_fail_over = len(cluster.promotable_members) > 1
+    return files.render_brackets(
+        "monitoring/cluster.html.j2",
+        name=cluster.general.name,
+        durability=cluster.general.durability,
+        members=[host.name for host in cluster.postgres_members],
+        proxies=[host.name for host in cluster.haproxy_hosts],
+        failover=readiness_queries.of(cluster)._asdict() if can_fail_over else None,
+    )
+
+
 def alerts_page(cluster: Cluster) -> str:
     """Return a page that explains each alert. It needs no access to the internet."""
     rules = [rule for group in alert_groups(cluster) for rule in group["rules"]]
@@ -132,8 +138,9 @@ def alerts_page(cluster: Cluster) -> str:
 def alert_groups(cluster: Cluster) -> alert_rules.Groups:
     checks = [job for job, schedule in restore_test.schedules(cluster).items() if schedule]
     text = files.render_brackets(
-        "monitoring/alerts.yml.j2", cluster=cluster, checks=checks, slot_name=slot_name
-    )
+        "monitoring/alerts.yml.j2", cluster=cluster, checks=checks, slot_name=slot_name,
+        failover=readiness_queries.of(cluster),
+    )  # fmt: skip
     loader = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
     return list(yaml.load(text, loader)["groups"])  # noqa: S506  # both are safe
 

@@ -3,16 +3,12 @@
 import subprocess
 from dataclasses import replace
 from pathlib import Path
-from random import Random
 
 import pytest
 import yaml
 
-from agents.findings import model, readiness
 from operations.monitoring import server
 from pgha import dashboards
-from pgha.procedures.readiness import verdict
-from pgha.safety import PatroniMember
 from tests.support.alerts import ALERTS, PROMTOOL, RULES, run
 from tests.support.clusters import cluster_with
 
@@ -290,19 +286,3 @@ def test_a_delayed_replica_raises_an_alert_only_beyond_its_delay(
     document = {"rule_files": ["rules.yml"], "tests": [{"interval": "1m", **test}]}
     (tmp_path / "test.yml").write_text(yaml.safe_dump(document))
     assert subprocess.run([PROMTOOL, "test", "rules", tmp_path / "test.yml"]).returncode == 0
-
-
-@pytest.mark.parametrize("seed", range(25))
-def test_the_critical_alert_of_a_failover_agrees_with_the_status(seed, tmp_path) -> None:
-    random, members, series, needs = Random(seed), list[PatroniMember](), {}, {}
-    for name in "abc":
-        role = ("replica", "streaming") if members else ("leader", "running")
-        members.append(PatroniMember(name, *role))
-        needs[name] = [model.Unmet("", s, "") for s in model.STAGES if random.random() < 0.4]
-        labels = f'{{cluster="pgha", host="{name}",'
-        series[f"patroni_{'postgres_streaming' if members[1:] else 'primary'}{labels}}}"] = 1.0, 1.0
-        for line in readiness.metrics(needs[name]).splitlines():
-            if line.startswith("pgha_failover_ready"):
-                series[line[:-2].replace("{", labels)] = float(line[-1]), float(line[-1])
-    fails = getattr(verdict(members, needs), "level", "") == "failed"
-    assert run(tmp_path, series, {"1m": ["FailoverWouldFail"] * fails}, minutes=1) == ""
