@@ -1,13 +1,12 @@
 """The steps of docs/etcd.md for a lost quorum, as printed, while a client writes."""
 
-import json
+import re
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from itertools import count
-from typing import Any
 
 import psycopg
 import pytest
@@ -18,6 +17,7 @@ from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import broken, verify
 from tests.e2e.support.documentation import adapted, printed
 from tests.e2e.support.restores import replace_hosts
+from tests.e2e.support.upgrading import pgha
 
 pytestmark = pytest.mark.long
 
@@ -80,40 +80,95 @@ def assert_repaired(acknowledged: list[int]) -> None:
     assert code == 0, checks
 
 
+def right_primary(members: list[str]) -> tuple[str, int]:
+    """Return the member that the page says to choose, and its timeline."""
+    ranks = {}
+    for node in members:
+        line = run_on(node, "pgha-early-failover position")
+        timeline, position = map(int, re.findall(r"(?:timeline|position) (\d+)", line))
+        ranks[node] = timeline, "running as the primary" in line, position
+    chosen = max(ranks, key=ranks.__getitem__)
+    return chosen, ranks[chosen][0]
+
+
+def recorded_timeline(survivor: str) -> int:
+    """Form a cluster of one member, which Patroni cannot reach."""
+    return int(re.findall(r'"timeline": (\d+)', run_on(survivor, "ETCD_FORCE_NEW_CLUSTER"))[0])
+
+
 def test_the_only_member_with_data_forms_a_new_cluster(acknowledged: list[int]) -> None:
     primary = bed.primary()
     survivor = next(node for node in bed.NODES if node != primary)
     lose_etcd_data([node for node in bed.NODES if node != survivor])
     assert run_on(survivor, "sudo ls") == "member"
-    (member,) = run_on(survivor, "ETCD_FORCE_NEW_CLUSTER").splitlines()[1:]
+    assert right_primary(bed.NODES) == (primary, recorded_timeline(survivor))
+    (member,) = run_on(survivor, "sudo systemctl restart etcd").splitlines()
     assert survivor in member
-    run_on(survivor, "sudo rm /etc/default/etcd-start")
     bed.deploy()
     assert_repaired(acknowledged)
     assert bed.primary() == primary
 
 
-def last_primary() -> str:
-    """Return the member with the latest line, which Patroni begins with its date."""
-    lines = {node: bed.on(node, printed("etcd", "with the lock"), False) for node in bed.NODES}
-    return max(lines, key=lambda node: lines[node].partition("]: ")[2])
+def miss_a_switchover(acknowledged: list[int], follows: bool) -> tuple[str, str]:
+    """Leave only the old primary with etcd's data, from before a switchover. It lacks commits.
+
+    + follows: its PostgreSQL has reached the new timeline
+    """
+    old = bed.primary()
+    new = next(node for node in bed.NODES if node != old)
+    bed.on(old, "systemctl stop etcd")
+    if follows:
+        steps.switch_over(bed.TARGET, [new])
+        bed.wait_until("its return", lambda: not bed.TARGET.replication_problem(), deadlines.REJOIN)
+    else:
+        bed.on(old, "systemctl stop patroni")
+        new = bed.wait_until("a failover", lambda: bed.primary().removeprefix(old))
+    steps.isolate_from_primary(bed.TARGET, [old])
+    wait_for_a_write(acknowledged)
+    for node in bed.NODES:
+        if node != old:
+            run_on(node, "sudo rm -rf /var/lib/etcd/pgha")
+    return old, new
 
 
-def most_advanced_replica(host: str) -> str:
-    def position(member: dict[str, Any]) -> tuple[int, int]:
-        wal = member["xlog"]
-        return member["timeline"], max(wal["received_location"], wal["replayed_location"])
+@pytest.mark.parametrize("follows", [True, False])
+def test_the_data_of_a_member_that_has_missed_a_switchover_is_not_used(
+    acknowledged: list[int], follows: bool
+) -> None:
+    old, new = miss_a_switchover(acknowledged, follows)
+    chosen, timeline = right_primary(bed.NODES)
+    assert (chosen, recorded_timeline(old) < timeline) == (new, True)
+    steps.RECONNECT(bed.TARGET, [old])
+    create_etcd(chosen, bed.NODES)
+    assert_repaired(acknowledged)
+    assert bed.primary() == new
 
-    output = bed.on(host, adapted(printed("etcd", "for address in")))
-    members = [json.loads(line) for line in output.splitlines() if line]
-    return str(max(members, key=position)["patroni"]["name"])
+
+def test_if_old_data_is_used_anyway_the_gate_lets_a_person_decide(acknowledged: list[int]) -> None:
+    old, _ = miss_a_switchover(acknowledged, follows=True)
+    log = f"journalctl -qu patroni --since @{int(time.time())} -g 'refused: .* contradicts'"
+    recorded_timeline(old)
+    run_on(old, "sudo systemctl restart etcd")
+    for node in bed.NODES:  # each would reject an etcd with an earlier term
+        bed.on(node, "systemctl kill --kill-whom=main --signal=KILL patroni")
+    bed.wait_until(
+        "a refusal",
+        lambda: any(bed.on(node, log, check=False) for node in bed.NODES),
+        deadlines.REJOIN,
+    )
+    steps.RECONNECT(bed.TARGET, [old])
+    chosen, _ = right_primary(bed.NODES)
+    bed.wait_until("a free lock", lambda: "Leader" not in pgha("patronictl", "list"))
+    pgha("failover", chosen, "--confirm", "pgha")
+    bed.deploy()
+    assert_repaired(acknowledged)
 
 
 def create_etcd(chosen: str, members: list[str], *options: str) -> None:
-    """Do steps 2 to 5. Without the archive, a member has only the commits that it has received."""
+    """Begin with an empty etcd. Without the archive, a member has only what it has received."""
     with broken("pgbackrest", "systemctl stop ssh", "systemctl start ssh"):
-        for node in reversed(members):
-            run_on(node, "sudo systemctl stop patroni")
+        for node in sorted(members, key=chosen.__eq__):
+            run_on(node, "service.d/pgha.conf")
     bed.deploy("--data", "phases=etcd", *options)
     run_on(chosen, "sudo systemctl start patroni")
     bed.wait_until("the promotion", lambda: bed.primary() == chosen, deadlines.FAILOVER)
@@ -144,7 +199,7 @@ def test_without_any_etcd_data_the_last_primary_continues(
     wait_for_a_write(acknowledged)
     if loses_power:
         restart_database_hosts()
-    create_etcd(last_primary(), bed.NODES)
+    create_etcd(right_primary(bed.NODES)[0], bed.NODES)
     assert_repaired(acknowledged)
     assert bed.primary() == "node1"
 
@@ -154,7 +209,7 @@ def test_without_any_etcd_data_a_replica_replaces_a_lost_primary(acknowledged: l
     replicas = [node for node in bed.NODES if node != lost]
     lose_etcd_data(bed.NODES)
     bed.docker("kill", bed.container(lost))
-    create_etcd(most_advanced_replica(replicas[0]), replicas, "--exclude", lost)
+    create_etcd(right_primary(replicas)[0], replicas, "--exclude", lost)
     wait_for_a_write(acknowledged)
     bed.deploy(*replace_hosts(lost))
     assert_repaired(acknowledged)
