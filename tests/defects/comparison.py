@@ -1,4 +1,7 @@
-"""One round of `make test-baseline`: a quiet defect, clients, and then the loss of the primary."""
+"""One round of `make test-baseline`: a quiet defect, routine work, and the loss of the primary.
+
+A valid, but unusual value of Patroni counts as a defect here.
+"""
 
 import time
 from collections.abc import Iterator
@@ -15,11 +18,14 @@ from chaos.observations import Read
 from chaos.target import Target, TargetError, wait_until
 from tests.defects import on_hosts
 from tests.defects.inputs import DEFECTS, Defect
+from tests.defects.routine import TASKS
+from tests.defects.values import VALUES
 
 LOSSES = ("primary-killed", "postmaster-killed", "patroni-stopped")
 PLACES = ("a replica", "the replicas", "the primary", "all members")
 # Longer than a primary may hang; and than the TTL with one refused candidate.
 QUIET_SECONDS, OUTAGE_SECONDS = 25, 60
+RETURN_SECONDS = 90  # of a member after a task; with some defects, it never returns
 # What two runs of the same round can differ by.
 MARGIN_SHARE, MARGIN_SECONDS = 0.1, 8
 
@@ -43,9 +49,11 @@ class Round(NamedTuple):
     defect: Defect | None
     place: str
     loss: str
+    task: str = ""
 
     def __str__(self) -> str:
-        return f"{self.defect} on {self.place}, then {self.loss}"
+        parts = (f"{self.defect} on {self.place}", self.task, self.loss)
+        return ", then ".join(filter(None, parts))
 
     def hosts(self, target: Target) -> list[str]:
         primary = target.primary()
@@ -56,21 +64,22 @@ class Round(NamedTuple):
 
 def draw(seed: int, number: int) -> Round:
     """Return a round. The kinds of inputs take turns, so one with few defects is not left out."""
-    possible = [defect for defect in DEFECTS if on_hosts.is_possible(defect)]
+    possible = [defect for defect in (*DEFECTS, *VALUES) if on_hosts.is_possible(defect)]
     kinds = sorted({defect.kind for defect in possible})
     cycle, index = divmod(number - 1, len(kinds))
     defects = [defect for defect in possible if defect.kind == kinds[index]]
     Random(f"{seed}/{kinds[index]}").shuffle(defects)
     random = Random(f"{seed}/{number}")
-    return Round(defects[cycle % len(defects)], random.choice(PLACES), random.choice(LOSSES))
+    choices = (random.choice(each) for each in (PLACES, LOSSES, ("", "", "", *TASKS)))
+    return Round(defects[cycle % len(defects)], *choices)
 
 
 class Outcome(NamedTuple):
     """What the clients have seen.
 
-    + writes, reads: the shares that were served before the primary was lost
+    + writes, reads: the shares that were served before the task, or before the primary was lost
     + kept_primary: until then
-    + outage: seconds from that loss to the next write, at most OUTAGE_SECONDS
+    + outage: seconds from the loss to the next write, at most OUTAGE_SECONDS
     """
 
     writes: float
@@ -114,6 +123,14 @@ def during(target: Target, round_: Round) -> Iterator[list[str]]:
             end(target, [host])
 
 
+def do_task(target: Target, task: str) -> None:
+    """Run a task on the first replica, which has the defect unless only the primary has it."""
+    replicas = [name for name in target.names("postgres") if name != target.primary()]
+    with suppress(TargetError):  # the outage afterwards shows whether that has done any harm
+        TASKS[task](target, replicas[:1])
+        wait_until("its return", target.is_healthy, RETURN_SECONDS)
+
+
 def run(target: Target, plan: LoadPlan, round_: Round, file: Path, tries: int = 2) -> Outcome:
     """Run a round on a healthy cluster, and leave a healthy one."""
     wait_until("a healthy cluster", target.is_healthy)
@@ -125,6 +142,8 @@ def run(target: Target, plan: LoadPlan, round_: Round, file: Path, tries: int = 
             began = time.time()
             time.sleep(QUIET_SECONDS)
             kept_primary, ended = target.primary() in (primary, ""), time.time()
+            if round_.task:
+                do_task(target, round_.task)
             victim = [target.primary() or primary]
             try:
                 with suppress(TargetError):  # PostgreSQL may have stopped already

@@ -7,6 +7,7 @@ from chaos import steps
 from chaos.steps import Step
 from chaos.target import Target
 from pgha.cluster import ETCDCTL
+from tests.defects import values
 from tests.defects.inputs import EMPTY, MALFORMED, MISSING, SLOW, UNWRITABLE, Defect
 
 UNIT, PATRONI_FILE = "pgha-early-failover", "/etc/patroni/config.yml"
@@ -20,6 +21,11 @@ value = parent.pop(name, None)
 if manner != "missing":
     malformed = [*value, "10.9.0.0/24"] if isinstance(value, list) else f"{value}s"
     parent[name] = type(value or "")() if manner == "empty" else malformed
+print(json.dumps(document))"""
+# Sets a field to a value in JSON.
+SET = """import json, sys, yaml
+document, (*path, name) = yaml.safe_load(sys.stdin), sys.argv[1].split(".")
+(document.setdefault(path[0], {}) if path else document)[name] = json.loads(sys.argv[2])
 print(json.dumps(document))"""
 
 
@@ -114,6 +120,20 @@ def _of_socket(target: Target, name: str, manner: str) -> Steps:
     return _shell(f"mv {path} {path}.saved", f"mv -n {path}.saved {path}")
 
 
+def _of_value(target: Target, kind: str, name: str, value: str) -> Steps:
+    """Set a valid value of the dynamic configuration, or a tag."""
+    primary = target.primary()
+    replica = [each for each in target.names("postgres") if each != primary][-1]
+    value = shlex.quote(value.replace(values.PRIMARY, primary).replace(values.REPLICA, replica))
+    edit = f"python3 -c {shlex.quote(SET)}"
+    if kind == "value":
+        key = f"{target.cluster.key_prefix}config"
+        return _of_config(target, f'{ETCDCTL} put {key} "$(echo "$valid" | {edit} {name} {value})"')
+    change = _replacing(PATRONI_FILE, f"{edit} tags.{name} {value} <$file.saved >$file")
+    reload = steps.shell("systemctl reload patroni || true")
+    return Steps(*(steps.in_order(each, reload) for each in change))
+
+
 def is_possible(defect: Defect) -> bool:
     """Return whether a host can have a defect, and keep running. tests/defects/alone.py has all."""
     kind, name, manner = defect
@@ -124,6 +144,8 @@ def is_possible(defect: Defect) -> bool:
 
 def steps_of(target: Target, defect: Defect) -> Steps:
     kind, name, manner = defect
+    if kind in ("value", "tag"):
+        return _of_value(target, kind, name, manner)
     edit = f"python3 -c {shlex.quote(EDIT)} {manner} {name}"
     if kind in ("file", "directory"):
         return _of_path(name, manner)

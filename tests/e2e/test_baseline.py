@@ -48,7 +48,7 @@ def compare(round_: Round, folder) -> tuple[bool, str]:
     may_lose = round_.defect and round_.defect.ends_quorum_commit
     assert may_lose or not own.lost, f"{round_}: {own.lost} acknowledged writes are lost"
     # A defect does not make Patroni better, so most rounds need no second run.
-    other = alone(round_._replace(defect=None, place=comparison.PLACES[0]))
+    other = alone(Round(None, comparison.PLACES[0], round_.loss))
     other = alone(round_) if own.is_worse_than(other) else other
     was_at_risk = other.lost > own.lost
     return was_at_risk or not own.is_worse_than(other), f"pgha: {own}; Patroni alone: {other}"
