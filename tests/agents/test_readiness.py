@@ -4,7 +4,6 @@ import json
 import time
 from contextlib import suppress
 from itertools import pairwise
-from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -65,7 +64,8 @@ def test_each_part_has_its_own_pause(runs):
     assert min(runs["passes"]) >= 55
 
 
-def test_the_file_has_all_results_and_the_age_of_the_oldest(runs):
-    file = Path(readiness.READINESS)
+@pytest.mark.usefixtures("runs")
+def test_the_file_has_all_results_and_the_age_of_the_oldest(tmp_path):
+    file = tmp_path / "result.json"
     assert len(json.loads(file.read_text())) == 2
     assert file.stat().st_ctime - file.stat().st_mtime > 60

@@ -44,7 +44,7 @@ def test_the_list_has_the_keys_that_matter_most():
 
 
 def test_the_deployed_values_allow_a_failover():
-    tags = {name: {} for name in (OLD, "node2", "node3")}
+    tags = {name: dict[str, object]() for name in (OLD, "node2", "node3")}
     assert outcome(DEPLOYED, tags, "node3", has_gate=True) == (True, 1)
     assert outcome(DEPLOYED | {"pause": True}, tags, "node3", has_gate=True) == (False, 0)
 

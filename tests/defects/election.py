@@ -67,7 +67,7 @@ class Etcd:
         return dcs.Cluster("1", config, leader, status, [*members.values()], None, sync, None, None)
 
 
-class Daemon(Tags):
+class Daemon(Tags):  # type: ignore[misc]
     """What Patroni's `Ha` needs of its process."""
 
     tags: dict[str, object] = {}

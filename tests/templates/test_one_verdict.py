@@ -24,7 +24,7 @@ QUERIES = readiness_queries.of(cluster_with())
 
 def case(seed):
     """Return the status's verdict on a random cluster, and the metrics of that cluster."""
-    random, members, needs, series = Random(seed), [], {}, {}
+    random, members, needs, series = Random(seed), [], {}, dict[str, int]()
     leader = random.choice(["leader"] * 4 + ["standby_leader"])
     is_paused, chance = random.random() < 0.05, random.choice([0, 0.1, 0.4])
     for name in NAMES:
