@@ -13,6 +13,11 @@ from facts.as_owner import AS_OWNER
 
 # Status codes of `pgbackrest info`. A repository that cannot be read has another one, such as 99.
 OK, NO_BACKUP, NO_STANZA = 0, 2, (1, 3)
+DAMAGED_CATALOG = re.compile(
+    r"\[\w*(Format|Checksum|Crypto|FileMissing)Error\] unable to load info.*'"
+)
+# What pgBackRest decrypts of a damaged file is neither UTF-8 nor valid in JSON.
+AS_TEXT = r"LC_ALL=C tr '\t' ' ' | LC_ALL=C tr -cd '\n -~'"
 T = TypeVar("T")
 
 
@@ -59,10 +64,10 @@ class PgbackrestInfo(PgbackrestFact[Repository | None]):
     @override
     def command(self, stanza: str) -> StringCommand:
         return StringCommand(
-            "cd / && runuser -u postgres --"
+            "cd / && { runuser -u postgres --"
             f" pgbackrest {IO_TIMEOUT} --log-level-console=off --output=json --stanza",
             QuoteString(stanza),
-            "info 2>/dev/null || echo null",
+            f"info 2>/dev/null || echo null; }} | {AS_TEXT}",
         )
 
     @override
@@ -78,7 +83,7 @@ class PgbackrestInfo(PgbackrestFact[Repository | None]):
         states = {part["key"]: part["status"] for part in stanza.get("repo", [])}
         states = states or {1: stanza["status"]}
         errors = {
-            number: state["message"]
+            number: _without_content(state["message"])
             for number, state in states.items()
             if state["code"] not in (OK, NO_BACKUP, *NO_STANZA)
         }
@@ -101,6 +106,32 @@ class PgbackrestInfo(PgbackrestFact[Repository | None]):
                 if backup["database"]["id"] == newest[backup["database"]["repo-key"]]
             ],
         )
+
+
+def _without_content(error: str) -> str:
+    """Return an error without the lines that it quotes of a damaged catalog, which has keys."""
+    return match[0] if (match := DAMAGED_CATALOG.match(error)) else error
+
+
+INSPECT = "/usr/local/bin/pgha-inspect-backups"
+Damage = dict[str, str]
+"""What is wrong, by the label of a backup, newest first; or with the key `WHOLE`."""
+WHOLE = "repository"
+
+
+class RepositoryDamage(Fact[Damage | None]):
+    """Return what agents/inspection finds, or None if it fails or is not installed."""
+
+    @override
+    def command(self, arguments: str) -> StringCommand:
+        return StringCommand(
+            f"cd / && runuser -u postgres -- {INSPECT} {arguments} 2>/dev/null || true"
+        )
+
+    @override
+    def process(self, output: list[str]) -> Damage:
+        lines = (line.split(" ", 2) for line in reversed(output))
+        return {words[0]: words[2] for words in lines if words[2:]}
 
 
 METRIC = re.compile(

@@ -18,7 +18,7 @@ from operations import operation, record, run
 from operations.findings import read_report, readiness, words
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
-from operations.pgbackrest import place
+from operations.pgbackrest import inspection, place
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
 from operations.util import connection
 from operations.util.reading import read
@@ -43,6 +43,7 @@ WIDTH = 96
 OLD_SECONDS = 20  # from this age on, the status shows that of the readiness test
 BACKLOG_SECONDS = 120  # PostgreSQL retries failed archiving after a minute
 BACKLOG_HINT = 'See "WAL is not archived" in docs/backups.md.'
+DAMAGE_HINT = "`pgha check` names the repair."
 
 _reports, _gate_problems = per_run(dict[str, Report]), per_run(dict[str, str])
 _backlogs = per_run(dict[str, WalRoom])
@@ -65,7 +66,7 @@ def requests(node: Node) -> list[Request]:
             (WalDisk, {"data_dir": cluster.postgresql.data_dir}),
         ]
     if node.host.is_repository:
-        wanted.append((PgbackrestInfo, {"stanza": cluster.stanza}))
+        wanted += [(PgbackrestInfo, {"stanza": cluster.stanza}), inspection.request(cluster)]
     return wanted
 
 
@@ -151,12 +152,14 @@ def _document(
     """Return the status for `--json`."""
     cluster, primary = node.cluster, leader(reported)
     verdict = readiness.verdict(node, reported, is_new=False)
+    backup, problems_of_backups = _last_intact_backup(cluster)
     problems = [
         *(each.problem for each in conditions),
         *(f"{name} is down: {reason}" for name, reason in connection.down().items()),
         *(f"{each.name} is {each.state}" for each in reported if not each.is_healthy),
         *words.summary(_reports(), lambda each: each.level == "failed").problems,
         *_backlog_problems(cluster, reported),
+        *problems_of_backups,
         *(verdict.problems if verdict else ()),
         *(f"the promotion gate on {name} is {text}" for name, text in _gate_problems().items()),
     ]
@@ -169,7 +172,7 @@ def _document(
         "primary": primary and primary.name,
         "members": [{key: getattr(each, key) for key in keys} for each in reported],
         "failover": verdict and verdict.summary,
-        "last_backup": last_backup(cluster),
+        "last_backup": backup,
         "versions": versions,
         "problems": problems,
     }
@@ -235,6 +238,7 @@ def _lines(
     node: Node, reported: Sequence[PatroniMember], conditions: Sequence[Condition]
 ) -> list[str]:
     cluster = node.cluster
+    backup, problems = _last_intact_backup(cluster)
     return [
         "",
         f"Cluster {cluster.general.name}",
@@ -248,7 +252,8 @@ def _lines(
         "Connect to",
         *_endpoints(cluster),
         "",
-        f"Last backup: {last_backup(cluster)}",
+        f"Last backup: {backup}",
+        *(f"Warning: {problem}\n    HINT: {DAMAGE_HINT}" for problem in problems),
         *what_is_missing(cluster),
     ]
 
@@ -397,16 +402,26 @@ def _live_page(cluster: Cluster, monitoring: Host) -> str:
 
 
 def last_backup(cluster: Cluster) -> str:
-    """Return the newest backup in one line, or why it is unknown."""
+    """Return the newest intact backup in one line, or why it is unknown."""
+    return _last_intact_backup(cluster)[0]
+
+
+def _last_intact_backup(cluster: Cluster) -> tuple[str, list[str]]:
+    """Return that line, and why the newest backup cannot be restored if that is another one."""
     repository = place.name(cluster)
     if repository not in run.active_hosts():
-        is_down = repository in connection.down()
-        return f"unknown, because {repository} is {'down' if is_down else 'not part of this run'}"
+        reason = "down" if repository in connection.down() else "not part of this run"
+        return f"unknown, because {repository} is {reason}", []
     info = read(PgbackrestInfo, on=repository, stanza=cluster.stanza)
     if info is None:
-        return f"unknown, because pgBackRest on {repository} does not answer"
+        return f"unknown, because pgBackRest on {repository} does not answer", []
     if not info["backups"]:
-        return f"unknown, because {info['unreadable']}" if info["unreadable"] else "none"
-    last = info["backups"][-1]
-    stopped = datetime.fromtimestamp(last["stopped"], UTC)
-    return f"{last['type']} {last['label']}, {stopped:%Y-%m-%d %H:%M} UTC, {size(last['size'])}"
+        return f"unknown, because {info['unreadable']}" if info["unreadable"] else "none", []
+    problems, damage = list[str](), inspection.find(cluster, info, repository)
+    for last in reversed(info["backups"]):
+        if problem := (damage[last["repository"]] or {}).get(last["label"]):
+            problems.append(f"{last['label']} cannot be restored: {problem}")
+            continue
+        stopped = f"{datetime.fromtimestamp(last['stopped'], UTC):%Y-%m-%d %H:%M} UTC"
+        return f"{last['type']} {last['label']}, {stopped}, {size(last['size'])}", problems[:1]
+    return "none that is intact", problems[:1]

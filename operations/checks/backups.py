@@ -1,32 +1,49 @@
 """Backups are recent and intact, and restoring them is tested."""
 
 import time
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
+from shlex import quote
 
 from pyinfra import state
 
 from facts.files import FilesAndUnits, UnitState
-from facts.pgbackrest import PgbackrestInfo, Repository, ScheduledCheckResult, ScheduledCheckResults
+from facts.pgbackrest import (
+    DAMAGED_CATALOG,
+    WHOLE,
+    Backup,
+    Damage,
+    PgbackrestInfo,
+    Repository,
+    ScheduledCheckResult,
+    ScheduledCheckResults,
+)
 from facts.services import LastRun, UnitRun
 from operations import Commands, operation, run
 from operations.checks.result import CheckResult, result
-from operations.pgbackrest import repositories
+from operations.pgbackrest import inspection, repositories
 from operations.pgbackrest import restore_test as scheduled
 from operations.util import units
 from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
+from pgha.settings import repositories as settings
 from pgha.settings.repositories import MAIN
 from pgha.systems.logs import last_cause
+from pgha.tasks import command
+from pgha.text import count
 
-Facts = tuple[Repository | None, Mapping[str, UnitState] | None, float, Mapping[str, str]]
+NO_BACKUP = "there is no full backup, or the catalog backup.info is missing"
+
+Damages = Mapping[int, Damage | None]
+Facts = tuple[Repository | None, Mapping[str, UnitState] | None, float, Mapping[str, str], Damages]
 Results = Mapping[str, ScheduledCheckResult]
 
 
 def collect(node: Node, _: Secrets) -> Facts:
-    """Return the backups, the units that take backups, the time, and why units have failed."""
+    """Return the backups, their units, the time, why units have failed, and any damage."""
     cluster = node.cluster
     timers = [*repositories.backup_timers(cluster), *scheduled.timers(cluster)]
     names = [*timers, *(timer.replace(".timer", ".service") for timer in timers)]
@@ -40,7 +57,8 @@ def collect(node: Node, _: Secrets) -> Facts:
             found[label] = unit
             if unit["active"] == "failed":
                 causes[label] = _cause(read_if_up(LastRun, source, unit=name))
-    return read(PgbackrestInfo, stanza=cluster.stanza), found, time.time(), causes
+    info = read(PgbackrestInfo, stanza=cluster.stanza)
+    return info, found, time.time(), causes, inspection.find(cluster, info)
 
 
 def _sources(cluster: Cluster) -> list[str]:
@@ -64,41 +82,81 @@ def backup(
     units: Mapping[str, UnitState] | None,
     now: float,
     causes: Mapping[str, str] | None = None,
+    damages: Damages | None = None,
 ) -> CheckResult:
-    """Every repository has a recent backup, and the timers run.
+    """Every repository has a recent backup that can be restored, and the timers run.
 
-    The last backup must be intact, and no older than `verify_max_backup_age_hours` or the
-    repository's own limit. No scheduled job may have failed.
-    Do: See "A backup failed" in docs/backups.md.
+    The last backup must have all its files and WAL, and be no older than
+    `verify_max_backup_age_hours` or the repository's own limit. No scheduled job may have failed.
+    Do: See "A backup is damaged" or "A backup failed" in docs/backups.md.
     """
-    problems, evidence = list[str](), list[str]()
-    every = cluster.pgbackrest.all_repositories
-    for number, repository in enumerate(every, 1):
+    problems, evidence, repairs = list[str](), list[str](), list[str]()
+    every, damages = repositories.by_number(cluster), damages or {}
+    for number, repository in every.items():
         prefix = f"{repository.name}: " if len(every) > 1 else ""
         backups = [b for b in (info["backups"] if info else []) if b["repository"] == number]
         unreadable = info["errors"].get(number) if info else "pgBackRest does not answer"
-        if unreadable and not backups:
-            problems.append(f"{prefix}could not read the backups: {unreadable}")
-        elif not any(backup["type"] == "full" and not backup["damage"] for backup in backups):
-            problems.append(f"{prefix}there is no full backup")
-        if not backups:
-            continue
-        last = backups[-1]
-        if last["damage"]:
-            problems.append(f"{prefix}{last['label']} contains damaged pages of the database")
-        when = age(now - last["stopped"])
         limit = repository.max_backup_age_hours or cluster.verify.max_backup_age_hours
-        if now - last["stopped"] > limit * 3600:
-            problems.append(f"{prefix}the last backup is {when} old, limit {limit} h")
-        count = f"{len(backups)} backup{'s' if len(backups) != 1 else ''}"
-        evidence.append(f"{prefix}{count}, the last ({last['type']}) {when} ago")
+        own = _damage_problems(damages.get(number) or {})
+        own += _catalog_problems(backups, unreadable, now, limit)
+        problems += [f"{prefix}{problem}" for problem in own]
+        repairs += _repair(repository, " ".join(own))
+        if backups:
+            last = f"the last ({backups[-1]['type']}) {age(now - backups[-1]['stopped'])} ago"
+            evidence.append(f"{prefix}{count(len(backups), 'backup')}, {last}")
     problems += _unit_problems(units, causes or {})
+    if not problems and None in damages.values():
+        hint = f"`{command('deploy')}` installs the program that does this."
+        return CheckResult("warning", "could not inspect the files of the backups", hint)
     hint = (
         f"{_where(cluster)}, look at `pgbackrest info`, `systemctl list-timers` and `journalctl"
         " -u 'pgbackrest-backup*' -u 'pgha-check@*'`."
         " To retry a failed unit, run `systemctl start` on it."
     )
-    return result("; ".join(evidence), problems, hint)
+    return result("; ".join(evidence), problems, " ".join(repairs) or hint)
+
+
+def _catalog_problems(
+    backups: Sequence[Backup], unreadable: str | None, now: float, limit_hours: int
+) -> list[str]:
+    problems = []
+    if unreadable and not backups:
+        problems.append(f"could not read the backups: {unreadable}")
+    elif not backups:
+        problems.append(NO_BACKUP)
+    elif not any(backup["type"] == "full" and not backup["damage"] for backup in backups):
+        problems.append("there is no full backup")
+    for last in backups[-1:]:
+        if last["damage"]:
+            problems.append(f"{last['label']} contains damaged pages of the database")
+        if (seconds := now - last["stopped"]) > limit_hours * 3600:
+            problems.append(f"the last backup is {age(seconds)} old, limit {limit_hours} h")
+    return problems
+
+
+def _damage_problems(damage: Damage) -> list[str]:
+    """Return each cause once, with the newest backup that it affects."""
+    labels = defaultdict[str, list[str]](list)
+    for label, cause in damage.items():
+        labels[cause].append(label)
+    problems = []
+    for cause, (newest, *older) in labels.items():
+        more = f" and {count(len(older), 'older backup')}" if older else ""
+        problems.append(cause if newest == WHOLE else f"{newest}{more} cannot be restored: {cause}")
+    return problems
+
+
+def _repair(repository: settings.Repository, problems: str) -> list[str]:
+    """Return what to do about damage in a repository."""
+    if "Permission denied" in problems and isinstance(repository, settings.Posix):
+        path = quote(repository.path)
+        owner, mode = f"sudo chown -R postgres: {path}", f"sudo chmod -R u+rwX {path}"
+        return [f"On the host of that directory, run `{owner}` and `{mode}`."]
+    if "cannot be restored" in problems:
+        return [inspection.hint(repository.name)]
+    if DAMAGED_CATALOG.search(problems) or NO_BACKUP in problems or "of a link" in problems:
+        return ['See "A backup is damaged" in docs/backups.md.']
+    return []
 
 
 def _unit_problems(units: Mapping[str, UnitState] | None, causes: Mapping[str, str]) -> list[str]:
@@ -136,7 +194,7 @@ def backup_verify(cluster: Cluster, results: Results | None, now: float) -> Chec
     finished = []
     for repository in cluster.pgbackrest.all_repositories:
         if repository.verify_schedule:
-            last = _last_success(cluster, scheduled.verify_job(repository), results, now)
+            last = _last_success(cluster, repositories.verify_job(repository), results, now)
             if isinstance(last, CheckResult):
                 return last
             finished.append(last["finished"])

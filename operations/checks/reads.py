@@ -20,6 +20,7 @@ from facts.upgrades import SystemCollations
 from operations import packages, run
 from operations.checks import hosts, pools
 from operations.monitoring.own_metrics import written_directories
+from operations.pgbackrest import inspection
 from operations.tls import certificates
 from pgha.cluster import Node
 from pgha.settings.parameters import SAFE_VALUES
@@ -60,5 +61,5 @@ def of_the_checks(node: Node) -> list[Request]:
     if node.takes_backups:
         requests.append((ScheduledCheckResults, {"path": cluster.pgbackrest.metrics_path}))
     if node.host.is_repository:
-        requests.append((PgbackrestInfo, {"stanza": cluster.stanza}))
+        requests += [(PgbackrestInfo, {"stanza": cluster.stanza}), inspection.request(cluster)]
     return requests

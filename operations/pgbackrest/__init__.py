@@ -6,6 +6,7 @@ from operations.pgbackrest import (
     clones,
     former,
     hosts,
+    inspection,
     move,
     place,
     repositories,
@@ -49,4 +50,5 @@ def start_backups(node: Node, secrets: Secrets, primary: str = "") -> None:
     if place.is_here(node, primary):
         hosts.create_stanza(node=node)
     clones.deploy_readers(node, secrets)
+    inspection.install(node=node)
     restore_test.install_timers(node=node, secrets=secrets)

@@ -133,6 +133,11 @@ def service_name(repository: Repository) -> str:
     return f"pgbackrest-backup{suffix}"
 
 
+def verify_job(repository: Repository) -> str:
+    """Return the name of the check that reads all files of a repository."""
+    return "verify" if repository.name == MAIN else f"verify-{repository.name}"
+
+
 def service_path(repository: Repository) -> str:
     return f"{UNITS}/{service_name(repository)}@.service"
 

@@ -6,11 +6,12 @@ from pyinfra import host
 
 from facts.as_owner import AS_OWNER
 from facts.disks import RoomForCopy
+from facts.pgbackrest import INSPECT
 from facts.postgresql import DatabaseMebibytes
 from facts.restorable import OLDER_TIMELINE
 from facts.together import Request
 from operations import Commands, operation, run
-from operations.pgbackrest import repositories, site, turns
+from operations.pgbackrest import inspection, repositories, site, turns
 from operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
 from operations.util import files
 from operations.util.files import Directory, File
@@ -18,7 +19,7 @@ from operations.util.reading import read_if_up
 from pgha.cluster import SOCKET_DIR, Cluster, Node
 from pgha.postgres import patroni_config
 from pgha.secrets import Secrets
-from pgha.settings.repositories import MAIN, Repository
+from pgha.settings.repositories import MAIN
 from pgha.systems.extensions import PRELOAD
 from pgha.systems.sizing import kilobytes
 
@@ -30,16 +31,11 @@ def schedules(cluster: Cluster) -> dict[str, str]:
     return {
         "archive": cluster.pgbackrest.check_schedule,
         **{
-            verify_job(repository): repository.verify_schedule
+            repositories.verify_job(repository): repository.verify_schedule
             for repository in cluster.pgbackrest.all_repositories
         },
         "restore-test": cluster.pgbackrest.restore_test_schedule,
     }
-
-
-def verify_job(repository: Repository) -> str:
-    """Return the name of the check that reads all files of a repository."""
-    return "verify" if repository.name == MAIN else f"verify-{repository.name}"
 
 
 def restore_job(name: str) -> str:
@@ -147,8 +143,12 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
         restore_test=RESTORE_TEST,
         keep_reserve=repositories.KEEP_RESERVE,
         numbers={
-            verify_job(repository): number
+            repositories.verify_job(repository): number
             for number, repository in repositories.by_number(cluster).items()
+        },
+        inspections={
+            each.name: f"{INSPECT} {inspection.arguments(cluster, number)}"
+            for number, each in repositories.by_number(cluster).items()
         },
         restore_jobs=[restore_job(each.name) for each in settings.all_repositories],
         scheduled=timers(cluster),

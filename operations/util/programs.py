@@ -23,6 +23,8 @@ HAS_PYTHON = (
     f'"$({PATRONI_PYTHON})" -c \'import sys; sys.version_info >= (3, 10) or sys.exit('
     '"Patroni runs with a Python older than 3.10: upgrade the package patroni")\''
 )
+# On a repository host. Enterprise Linux 8 and 9 have 3.12 beside their own, older Python.
+OTHER_PYTHON = "ls /usr/bin/python3.12 2>/dev/null || echo /usr/bin/python3"
 
 
 def modules(package: ModuleType, folder: str) -> list[File]:
@@ -30,21 +32,22 @@ def modules(package: ModuleType, folder: str) -> list[File]:
     return [File(f"{folder}/{name}", text) for name, text in _sources(package).items()]
 
 
-def of(package: ModuleType, launcher: str) -> list[File]:
+def of(package: ModuleType, launcher: str, has_patroni: bool = True) -> list[File]:
     """Return the files of a program, and last its launcher."""
-    folder, python = _folder(package), f'"$({PATRONI_PYTHON})" -ES'
+    folder = _folder(package)
+    python = f'"$({PATRONI_PYTHON if has_patroni else OTHER_PYTHON})" -ES'
     script = files.render("system/launcher.j2", folder=folder, python=python, name=package.__name__)
     desired = modules(package, folder)
     names = (name.removesuffix(".py").replace("/", ".") for name in _sources(package))
     # Without the sync, a power failure could leave the new launcher with empty modules.
     check = (
-        f"{HAS_PYTHON} && (cd {folder} && umask 022 && {python} -c 'import {', '.join(names)}'"
-        " && sync agents/*/*.py {})"
+        f"{HAS_PYTHON if has_patroni else 'true'} && (cd {folder} && umask 022"
+        f" && {python} -c 'import {', '.join(names)}' && sync agents/*/*.py {{}})"
     )
     return [*desired, File(launcher, script, mode="755", check=check)]
 
 
-def remove_others(package: ModuleType, released: str) -> str:
+def remove_others(package: ModuleType, released: str = "") -> str:
     """Return a command that removes all other versions. Run it when the launcher is in place.
 
     + released: the folder that version 0.3 has used

@@ -13,13 +13,17 @@ from tests.support import harness
 OTHERS = ("node2", "node3")
 BACKUPS = {
     "backups": [
-        {"label": "20250101-010000F", "type": "full", "stopped": 1735693200, "size": 31457280}
+        {"label": "20250101-010000F", "type": "full", "stopped": 1735693200, "size": 31457280,
+         "repository": 1},
     ]
-}
+}  # fmt: skip
 
 
-def printed(capsys: pytest.CaptureFixture[str], info: Any = BACKUPS, **case: Any) -> str:
-    peers = {"pgbackrest": {"PgbackrestInfo": info}} | {n: {"GateState": None} for n in OTHERS}
+def printed(
+    capsys: pytest.CaptureFixture[str], info: Any = BACKUPS, damage: Any = None, **case: Any
+) -> str:
+    repository = {"PgbackrestInfo": info, "RepositoryDamage": damage}
+    peers = {"pgbackrest": repository} | {n: {"GateState": None} for n in OTHERS}
     harness.run(status.print_status, {"peers": peers} | case)
     return capsys.readouterr().out
 
@@ -84,6 +88,14 @@ def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:
     assert "unknown, because pgBackRest on" in printed(capsys, None, facts=facts)
     active = ["node1", "node2", "node3"]
     assert "pgbackrest is not part of this run" in printed(capsys, facts=facts, active=active)
+
+
+def test_status_warns_of_a_backup_that_cannot_be_restored(capsys) -> None:
+    damage = {"20250101-010000F": "bundle/1 is empty"}
+    screen = printed(capsys, damage=damage, facts={"PatroniStatus": {"node1": "leader"}})
+    assert (
+        "Last backup: none that is intact\nWarning: 20250101-010000F cannot be restored" in screen
+    )
 
 
 def test_a_run_without_a_database_host_says_so(capsys: pytest.CaptureFixture[str]) -> None:

@@ -22,7 +22,7 @@ from operations.monitoring import exporters, own_metrics, server
 from operations.packages import updates
 from operations.patroni import early_failover, failover_slots, site
 from operations.patroni import members as patroni
-from operations.pgbackrest import clones, move, restore_test
+from operations.pgbackrest import clones, inspection, move, restore_test
 from operations.pgbackrest import hosts as pgbackrest
 from operations.pgbackrest import site as site_backups
 from operations.procedures.adopt import steps
@@ -77,6 +77,7 @@ OPERATIONS: dict[str, list[Any]] = {
     "pgbackrest": [
         ssh_trust.exchange_keys,
         pgbackrest.configure_repository_host,
+        inspection.install,
         restore_test.install_timers,
         clones.allow_readers,
     ],
@@ -142,6 +143,13 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
     restore = {"host": "node2", "platform": platform, "facts": facts}
     outcome = harness.run(recover.write_plan, restore)
     return contents | {("node2", path): text for path, text in outcome.files.items()}
+
+
+def repository_host() -> dict[str, str]:
+    """Return the files of a repository host with the default settings, by path."""
+    case = {"host": "pgbackrest", "facts": BARE}
+    outcomes = (harness.run(each, case) for each in OPERATIONS["pgbackrest"][1:])
+    return {path: text for outcome in outcomes for path, text in outcome.files.items()}
 
 
 def _monitoring(platform: str) -> dict[tuple[str, str], str]:

@@ -16,7 +16,7 @@ LABEL = "20250105-010000F_20250106-010000D"
 def check(
     folder: Path, action: str, job: str, output: str = "", status: int = 0, result: str = ""
 ) -> subprocess.CompletedProcess[str]:
-    """Run pgha-check with a fake pgbackrest that prints `output` and exits with `status`."""
+    """Run pgha-check with a fake pgbackrest and inspection that print `output` and exit with `status`."""
     (folder / f"run-{job}").mkdir(exist_ok=True)
     cluster = cluster_with(pgbackrest_metrics_path="/var/metrics")
     restore_test = folder / "restore-test"
@@ -29,11 +29,13 @@ def check(
         keep_reserve="keep-reserve",
         numbers={"verify": 1, "verify-offsite": 2},
         scheduled=["verify"],
+        inspections={"main": "inspect-backups pgha 1"},
     )
     text = text.replace("/run/pgha-check-", f"{folder}/run-").replace("/var/metrics", str(folder))
     text = text.replace("/etc/systemd/system", str(folder))
     for name, script in {
         "pgbackrest": f'echo "$*" >>log\necho "{output}"\nexit {status}',
+        "inspect-backups": f'echo "{output}"\nexit {status}',
         "restore-test": 'echo restore-test "$@"',
         "keep-reserve": 'shift && "$@"',
     }.items():
@@ -59,8 +61,8 @@ def test_verify_fails_if_pgbackrest_reports_an_error(
 def test_verify_reads_one_repository(tmp_path: Path) -> None:
     check(tmp_path, "run", "verify-offsite")
     calls = (tmp_path / "log").read_text().splitlines()
-    assert len(calls) == 1
-    assert "--repo=2" in calls[0]
+    assert [call.split()[-1] for call in calls] == ["backup/pgha", "verify"]
+    assert all("--repo=2" in call for call in calls)
 
 
 def test_the_result_of_a_restore_test_is_reported(tmp_path: Path) -> None:
@@ -78,21 +80,26 @@ def test_the_result_of_a_restore_test_is_reported(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("info", "metrics"),
+    ("report", "status", "metrics"),
     [
-        ("status: error (no valid backups)", ["backups 0"]),
-        ("status: error (other)\n[HostConnectError] timeout", []),
+        ("", 0, ["backups 0"]),
+        ("repository 0 [HostConnectError] timeout", 2, []),
         (
-            "status: ok\n  timestamp start/stop: 2025-01-05 01:00:00+00 / 2025-01-05 01:02:00+00"
-            "\n  timestamp start/stop: 2025-01-06 01:00:00+00 / 2025-01-06 01:02:00+00",
+            "A 1736038920\nB 1736125320",
+            0,
             ["backups 2", "last_backup_timestamp_seconds 1736125320"],
+        ),
+        (
+            "A 1736038920\nB 1736125320 gone",
+            3,
+            ["backups 1", "last_backup_timestamp_seconds 1736038920"],
         ),
     ],
 )
-def test_the_backups_of_each_repository_are_reported(
-    tmp_path: Path, info: str, metrics: list[str]
+def test_the_intact_backups_of_each_repository_are_reported(
+    tmp_path: Path, report: str, status: int, metrics: list[str]
 ) -> None:
-    check(tmp_path, "report", "archive", info, result="success")
+    check(tmp_path, "report", "archive", report, status, result="success")
     lines = (tmp_path / "pgha_check_archive.prom").read_text().splitlines()
     labels = '{stanza="pgha",check="archive",repository="main"}'
     expected = [f"pgha_check_{metric.replace(' ', f'{labels} ')}" for metric in metrics]

@@ -235,6 +235,15 @@ def test_no_backup_fails(restore_test: RestoreTest) -> None:
     restore_test.fails("the repository holds no backup")
 
 
+def test_an_unreadable_repository_is_not_called_empty(restore_test: RestoreTest) -> None:
+    error = r"[FileOpenError] unable to load 'backup.info':\nPermission denied\nHINT: stanza-create"
+    state = f'"repo":[{{"key":1,"status":{{"code":99,"message":"{error}"}}}}]'
+    (restore_test.folder / "info").write_text(f'[{{"backup":[],{state},"status":{{"code":99}}}}]')
+    restore_test.fails(
+        "could not read the repository: [FileOpenError] unable to load 'backup.info': Permission"
+    )
+
+
 def test_the_query_has_to_return_the_expected_answer(tmp_path: Path) -> None:
     for name, expected in (("right", "1000"), ("wrong", "1001")):
         (tmp_path / name).mkdir()

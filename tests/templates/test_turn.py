@@ -71,3 +71,10 @@ def test_the_result_of_another_member_replaces_an_older_one(host, success):
     assert starts(host, CHECK) == 0
     kept = [path.read_text() for path in host.path(RESULT).parent.iterdir()]
     assert kept == (["pgha_check_success 1\n"] if success else [])
+
+
+def test_every_member_learns_which_backups_are_damaged(host):
+    damaged = 'pgha_check_damaged{part="20260301-010000F"} 1\n'
+    host.write("record", f"{LATER} node1 Sun *-*-* 01:00\npgha_check_success 0\n{damaged}")
+    assert starts(host, CHECK) == 0
+    assert host.path(RESULT).read_text() == damaged

@@ -16,8 +16,8 @@ from operations.patroni import early_failover, failover_slots, site
 from operations.patroni.members import RELEASED_RELAY
 from operations.pgbackrest import claim, clones, hosts, repositories, turns
 from operations.pgbackrest.repositories import UNITS
-from operations.util import programs
 from operations.util.errors import readable
+from operations.util.programs import LIBRARY
 from operations.util.reading import read
 from pgha.cluster import ETCDCTL, Node
 from pgha.procedures import adopt
@@ -30,6 +30,7 @@ HOST = "host"
 PARTS = ("monitoring", "haproxy", "pgbackrest", "postgres", "etcd", HOST)
 STAMP = "/var/lib/systemd/timers/stamp-"  # of a timer's last run
 # What the test of a major upgrade leaves beside the restored copy.
+MEMBER_AGENTS = [f"{LIBRARY}/{name}-*" for name in ("early_failover", "findings", "site_guard")]
 UPGRADE_TEST = ("upgrade-test*", "pg_upgrade.out", "delete_old_cluster.sh", "update_extensions.sql")
 # Where version 0.3 has its programs.
 RELEASED = (early_failover.RELEASED, site.RELEASED, findings.RELEASED, RELEASED_RELAY)
@@ -81,7 +82,7 @@ def of(node: Node) -> dict[str, Traces]:
              findings.UNIT_FILE, model.PROGRAM),
             (f"{DIRECTORY}/postgres", f"{DIRECTORY}/pgbackrest", f"{home}/.pgpass_patroni",
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
-             major.WORK, "/run/pgha-upgrade", programs.LIBRARY, early_failover.STATE,
+             major.WORK, "/run/pgha-upgrade", *MEMBER_AGENTS, early_failover.STATE,
              early_failover.RUNTIME, site.STATE, "/run/pgha-site", model.SETTINGS, model.STATE,
              *RELEASED, GATE_SETTINGS, SITE_SETTINGS, f"{STAMP}{findings.TIMER}"),
         ),
@@ -93,7 +94,7 @@ def of(node: Node) -> dict[str, Traces]:
              "/usr/local/sbin/pgha-*", "/etc/ssh/ssh_config.d/*-pgha*", system.SYSCTL,
              system.JOURNALD, system.LOGIND, system.TMPFILES, system.WATCHDOG, *system.UPDATE_TOOLS,
              apt.NO_MAIN_CLUSTER.path, apt.PGDG_SOURCES),
-            ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY, f"{home}/pgha-upgrade.log"),
+            ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY, f"{home}/pgha-upgrade.log", LIBRARY),
         ),
     }  # fmt: skip
 

@@ -1,0 +1,43 @@
+"""Print a line for each backup of a repository: its label, its end, and any damage.
+
+The exit status is 2 if the repository cannot be read, and 3 if the newest backup is damaged.
+"""
+
+import re
+import sys
+import time
+from pathlib import Path
+
+from . import damage
+from .repository import Damage, Repository, Unreadable
+
+# An expiry removes files before their entry in the catalog, and WAL can arrive out of order.
+SETTLE_SECONDS = 2
+
+
+def main(stanza: str, number: str, directory: str, verification: str) -> int:
+    """Inspect a repository, whose `directory` is "" if it is not on this host.
+
+    + verification: the metrics of the last run of `pgbackrest verify`, which may not exist
+    """
+    repository, metrics = Repository(stanza, number, directory), Path(verification)
+    text = metrics.read_text() if metrics.exists() else ""
+    invalid = set(re.findall(r'^pgha_check_damaged\{.*part="(.+)"', text, re.MULTILINE))
+    backups = repository.backups()
+    if problems := damage.find(repository, backups, invalid):
+        time.sleep(SETTLE_SECONDS)
+        backups = repository.backups()
+        problems = dict(problems.items() & damage.find(repository, backups, invalid).items())
+    for backup in backups:
+        print(f"{backup.label} {backup.stopped} {problems.get(backup.label, '')}".strip())
+    for problem in repository.closed_folders():
+        print(f"repository 0 {problem}")
+    return 3 if backups and backups[-1].label in problems else 0
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main(*sys.argv[1:]))
+    except (Unreadable, Damage) as error:
+        print(f"repository 0 {error}")
+        sys.exit(2)

@@ -1,0 +1,142 @@
+"""What a restore to the end of the archive needs, and what the repository lacks of it."""
+
+import json
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from functools import cache, partial
+from typing import Any
+
+from .repository import Backup, Damage, Repository
+
+Listing = Mapping[str, Mapping[str, Any]]
+MANIFEST = "backup.manifest"
+SEGMENT = re.compile(r"[0-9A-F]{24}-[0-9a-f]{40}(\.\w+)?")
+HISTORY = re.compile(r"(\s*(#.*|\d+\t[0-9A-F]+/[0-9A-F]+\t[^\ufffd\n]*)\n)+\s*")
+CIPHER_BLOCK = 16
+SEGMENTS_PER_FOLDER = 256
+
+
+def find(
+    repository: Repository, backups: Sequence[Backup], invalid: Collection[str]
+) -> dict[str, str]:
+    """Return the damage of backups, by label.
+
+    This looks into the backups from the newest one back to the first that is intact. Of the older
+    ones, it knows only what one listing and the last verification show.
+
+    + invalid: the labels and WAL segments in which that verification has found damage
+    """
+    folders = repository.listing(f"backup/{repository.stanza}")
+    of_files = cache(partial(_problem, _require_files, repository))
+
+    def at_a_glance(label: str) -> str:
+        if label not in folders:
+            return f"the folder of {label} is missing"
+        return f"the verification has found damage in {label}" if label in invalid else ""
+
+    problems, of_wal, has_intact = {}, "", False
+    for backup in reversed(backups):
+        needed = (*backup.references, backup.label)
+        problem = next(filter(None, map(at_a_glance, needed)), "")
+        if not (problem or has_intact):
+            # An older backup needs all WAL that a newer one needs.
+            of_wal = of_wal or _problem(_require_wal, repository, backup, invalid)
+            problem = of_wal or next(filter(None, map(of_files, needed)), "")
+            has_intact = not problem
+        if problem:
+            problems[backup.label] = problem
+    return problems
+
+
+def _problem(require: Callable[..., None], *arguments: object) -> str:
+    try:
+        require(*arguments)
+    except Damage as error:
+        return str(error)
+    return ""
+
+
+def _require_files(repository: Repository, label: str) -> None:
+    """Require all files that a backup has stored.
+
+    A later backup refers to single blocks in them, and its own manifest does not say to which.
+    """
+    folder = f"backup/{repository.stanza}/{label}"
+    files = repository.listing(folder, "--recurse")
+    # A restore could use the copy. But the next backup would drop this one from the catalog.
+    if MANIFEST not in files:
+        raise Damage(f"{folder}/{MANIFEST} is missing")
+    for name, size in _stored_files(repository, folder, label).items():
+        _require(repository, folder, files, name, size)
+
+
+def _stored_files(repository: Repository, folder: str, label: str) -> dict[str, int]:
+    """Return the files in the manifest of a backup, with their sizes in the repository."""
+    for name in (MANIFEST, f"{MANIFEST}.copy") if repository.loads_manifest(label) else ():
+        with suppress(Damage, ValueError, IndexError):
+            return _parse(repository.read(f"{folder}/{name}"))
+    if not repository.may_read(f"{folder}/{MANIFEST}"):
+        raise Damage(f"{folder}/{MANIFEST}: Permission denied")
+    raise Damage(f"{folder}/{MANIFEST} and its copy are damaged")
+
+
+def _parse(manifest: str) -> dict[str, int]:
+    compression = re.findall(r'^option-compress-type="(\w+)"$', manifest, re.MULTILINE)[0]
+    extension = "" if compression == "none" else f".{compression}"
+    sizes: dict[str, int] = {}
+    for line in manifest.split("\n[target:file]\n")[1].partition("\n\n")[0].split("\n"):
+        name, _, attributes = line.rpartition("={")
+        file = json.loads("{" + attributes)
+        if "reference" in file or not file["size"]:
+            continue
+        # Small files are in a bundle, at an offset. Large ones have a map of their blocks.
+        name += ".pgbi" if "bim" in file else extension
+        name = f"bundle/{file['bni']}" if "bni" in file else name
+        end = file.get("bno", 0) + file.get("repo-size", file["size"])
+        sizes[name] = max(sizes.get(name, 0), end)
+    return sizes
+
+
+def _require_wal(repository: Repository, backup: Backup, invalid: Collection[str]) -> None:
+    """Require each WAL segment from the start of a backup on, and the history of its timelines."""
+    first, top = backup.first_wal, repository.listing(backup.archive)
+
+    def is_needed(name: str) -> bool:
+        return name[:8] >= first[:8] and name[8:24] >= first[8 : len(name)]
+
+    numbers, timelines = set(), {name[:8] for name in top if re.match("[0-9A-F]{8}", name)}
+    for each in sorted(filter(is_needed, filter(re.compile("[0-9A-F]{16}").fullmatch, top))):
+        files = repository.listing(folder := f"{backup.archive}/{each}")
+        for name in filter(is_needed, filter(SEGMENT.fullmatch, files)):
+            if name[:24] in invalid:
+                raise Damage(f"the verification has found damage in WAL segment {name[:24]}")
+            _require(repository, folder, files, name)
+            numbers.add(_number(name))
+    for number in range(_number(first), max([_number(first), *numbers]) + 1):
+        if number not in numbers:
+            position = "{:08X}{:08X}".format(*divmod(number, SEGMENTS_PER_FOLDER))
+            raise Damage(f"WAL segment …{position} is missing")
+    for timeline in sorted(each for each in timelines if each >= first[:8]):
+        # An archive lacks the history of the timeline on which it was created.
+        if (name := f"{timeline}.history") in top or timeline > min(timelines):
+            _require(repository, backup.archive, top, name)
+            if not HISTORY.fullmatch(repository.read(f"{backup.archive}/{name}")):
+                raise Damage(f"{backup.archive}/{name} is damaged")
+
+
+def _number(segment: str) -> int:
+    return int(segment[8:16], 16) * SEGMENTS_PER_FOLDER + int(segment[16:24], 16)
+
+
+def _require(repository: Repository, folder: str, files: Listing, name: str, size: int = 0) -> None:
+    """Require a file of a size. One of unknown size has whole blocks of the cipher."""
+    path, actual = f"{folder}/{name}", files.get(name, {}).get("size")
+    if actual is None:
+        raise Damage(f"{path} is missing")
+    if not actual:
+        raise Damage(f"{path} is empty")
+    if actual < size or (not size and actual % CIPHER_BLOCK):
+        raise Damage(f"{path} is cut short")
+    if not repository.may_read(path):
+        raise Damage(f"{path}: Permission denied")

@@ -1,0 +1,48 @@
+"""Install and call agents/inspection, which finds the backups that cannot be restored."""
+
+import shlex
+
+from agents import inspection as agent
+from facts.pgbackrest import INSPECT, Damage, RepositoryDamage
+from facts.pgbackrest import Repository as Catalog
+from facts.together import Request
+from operations import Commands, operation
+from operations.pgbackrest import repositories
+from operations.util import files, programs
+from operations.util.reading import read
+from pgha.cluster import Cluster, Node
+from pgha.settings.repositories import MAIN, Posix
+
+
+@operation("Install the inspection of backups")
+def install(node: Node) -> Commands:
+    desired = programs.of(agent, INSPECT, has_patroni=node.is_postgres)
+    yield from files.update(desired, "already installed", programs.remove_others(agent))
+
+
+def arguments(cluster: Cluster, number: int) -> str:
+    """Return the program's arguments for a repository."""
+    repository = repositories.by_number(cluster)[number]
+    directory = repository.path if isinstance(repository, Posix) else ""
+    job = repositories.verify_job(repository)
+    verification = f"{cluster.pgbackrest.metrics_path}/pgha_check_{job}.prom"
+    return shlex.join([cluster.stanza, str(number), directory, verification])
+
+
+def request(cluster: Cluster) -> Request:
+    """Return what to read in advance. An additional repository may be slow, or unreachable."""
+    return RepositoryDamage, {"arguments": arguments(cluster, 1)}
+
+
+def find(
+    cluster: Cluster, catalog: Catalog | None, on: str | None = None
+) -> dict[int, Damage | None]:
+    """Return the damage in each repository that has backups, by its number."""
+    numbers = sorted({backup["repository"] for backup in (catalog["backups"] if catalog else ())})
+    return {n: read(RepositoryDamage, on, arguments=arguments(cluster, n)) for n in numbers}
+
+
+def hint(repository: str) -> str:
+    """Return what to do about a damaged backup in the repository of this name."""
+    option = "" if repository == MAIN else f" --repository {repository}"
+    return f'Run `pgha backup full{option}` now. See "A backup is damaged" in docs/backups.md.'
