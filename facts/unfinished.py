@@ -9,6 +9,7 @@ from typing_extensions import override
 from facts import Fact
 from facts.as_owner import AS_OWNER
 from facts.membership import LEAVING
+from facts.services import StartingUnits
 from facts.upgrades import MajorProgress
 from pgha.postgres import session
 from pgha.procedures.adopt import NOT_ADOPTED
@@ -17,6 +18,7 @@ from pgha.procedures.upgrade.major import WORK, UpgradeState
 from pgha.sql import literal
 from pgha.tls import CA_FILE
 
+BACKUP_UNITS = "pgbackrest-backup*"
 IMPORTS = "pgha_import.imports"
 # After each error, a subscription starts a new process. So one that has only just started
 # does not show that it works.
@@ -42,16 +44,18 @@ class Unfinished(Fact[Work | None]):
             f" echo adopting $(ls {NOT_ADOPTED} 2>/dev/null);"
             f" echo leaving $(cut -d ' ' -f 2 {LEAVING} 2>/dev/null);"
             f" echo cas $(grep -c BEGIN {CA_FILE} 2>/dev/null);"
+            " echo backups $(", StartingUnits().command(BACKUP_UNITS), "| cut -d ' ' -f 1);"
             f" if [ -e {WORK}/plan ]; then", MajorProgress().command(data_dir), "; fi",
         )  # fmt: skip
 
     @override
     def process(self, output: list[str]) -> Work:
-        restore, adopting, leaving, cas = (line.partition(" ")[2] for line in output[:4])
-        upgrade = MajorProgress().process(output[4:]) if output[4:] else UpgradeState()
+        restore, adopting, leaving, cas, backups = (line.partition(" ")[2] for line in output[:5])
+        upgrade = MajorProgress().process(output[5:]) if output[5:] else UpgradeState()
         return Work(
-            json.loads(restore or "{}"), upgrade, bool(adopting), leaving.split(), int(cas or 0)
-        )
+            json.loads(restore or "{}"), upgrade, bool(adopting), leaving.split(), int(cas or 0),
+            tuple(backups.split()),
+        )  # fmt: skip
 
 
 class OpenImports(Fact[dict[str, bool]]):

@@ -31,6 +31,7 @@ RESTORE, UPGRADE, WAY_BACK, ADOPTION, REMOVAL, IMPORT, PAUSED, NO_QUORUM, NO_PRI
 NONE, ANY = State(0), ~State(0)
 OUTAGES = PAUSED | NO_QUORUM | NO_PRIMARY
 MEMBERS, REPOSITORY = ("postgres", "etcd"), ("pgbackrest",)
+SERVERS = (*MEMBERS, *REPOSITORY)
 DATA = ("postgres", "pgbackrest")
 
 
@@ -52,6 +53,9 @@ class Task:
     + runs_in: the states that do not prevent it
     + finishes: the procedure that it completes or takes back, which may have stopped the primary
     + site: "writing" if what it changes is replicated, "single" if no other site could follow
+    + backup: what it does while a backup is running. It "spares" it; it "warns" that it may end it,
+      after which the backup starts again; a deploy "plans" that warning only if it restarts
+      something; or it "waits", since it takes longer than a backup is repeated for.
     """
 
     name: str
@@ -68,6 +72,7 @@ class Task:
     runs_in: State = NONE
     finishes: State = NONE
     site: Literal["any", "writing", "single"] = "any"
+    backup: Literal["spares", "warns", "plans", "waits"] = "warns"
 
     def obstacles(self, present: State) -> State:
         """Return which of the present states prevent this task."""
@@ -80,7 +85,7 @@ class Task:
 
 def _harmless(name: str, script: str = "", options: str = "", **more: object) -> Task:
     """Return a task that changes nothing that another one depends on."""
-    row = {"needs": (), "locks": False, "runs_in": ANY, **more}
+    row = {"needs": (), "locks": False, "runs_in": ANY, "backup": "spares", **more}
     return Task(name, script, options, **row)  # type: ignore[arg-type]
 
 
@@ -109,13 +114,14 @@ TASKS = {task.name: task for task in (
     _harmless("client-certificate", "day2/client_certificate.py", "role", argument="role", uses=()),
     _harmless("export-monitoring", "day2/export_monitoring.py", "into"),
 
-    Task("deploy", "deploy.py", f"{DEPLOYS} as_of", may_exclude=True, runs_in=USUAL | OUTAGES),
+    Task("deploy", "deploy.py", f"{DEPLOYS} as_of", may_exclude=True, runs_in=USUAL | OUTAGES,
+         backup="plans"),
     Task("rotate passwords", "day2/rotate_passwords.py", f"secrets {DEPLOYS}", "secrets",
-         may_exclude=True, runs_in=USUAL | PAUSED),
+         may_exclude=True, runs_in=USUAL | PAUSED, backup="plans"),
     Task("rotate certificates", "day2/rotate_certificates.py", DEPLOYS,
-         needs=(), is_partial=True, runs_in=ANY),
+         needs=(), is_partial=True, runs_in=ANY, backup="plans"),
     Task("rotate ca", "day2/rotate_certificates.py", DEPLOYS, "ca", when="ca",
-         runs_in=USUAL | PAUSED),
+         runs_in=USUAL | PAUSED, backup="plans"),
 
     Task("switchover", "day2/switchover.py", "candidate", "candidate",
          needs=(), runs_in=ROLES_ARE_FREE),
@@ -123,12 +129,13 @@ TASKS = {task.name: task for task in (
          needs=(), runs_in=ROLES_ARE_FREE | NO_PRIMARY),
     Task("failover", "day2/failover.py", "candidate confirm", "candidate",
          needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
-    Task("restart", uses=MEMBERS, needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
+    Task("restart", uses=SERVERS, needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
     _harmless("reconnect", uses=(*MEMBERS, "haproxy"), runs_in=~NO_PRIMARY),
-    Task("reinit", uses=MEMBERS, needs=(), locks=False, runs_in=ROLES_ARE_FREE | PAUSED),
+    Task("reinit", uses=SERVERS, needs=(), locks=False, runs_in=ROLES_ARE_FREE | PAUSED),
     Task("reboot", "day2/reboot.py", "reboot_host max_transaction_seconds", "reboot_host",
-         needs=(), runs_in=USUAL | WAY_BACK),
-    Task("drill", "day2/drill.py", "fault confirm", "fault", runs_in=USUAL, site="writing"),
+         needs=(), runs_in=USUAL | WAY_BACK, backup="waits"),
+    Task("drill", "day2/drill.py", "fault confirm", "fault", runs_in=USUAL, site="writing",
+         backup="waits"),
     Task("site switch", "day2/site_switch.py", needs=(), runs_in=USUAL | NO_PRIMARY),
     Task("site promote", "day2/site_promote.py", "confirm",
          needs=(), runs_in=~(PAUSED | NO_QUORUM)),
@@ -139,9 +146,10 @@ TASKS = {task.name: task for task in (
     _harmless("restore-table", "day2/restore_table.py", TABLES,
               argument="tables", uses=DATA, needs=REPOSITORY),
     Task("restore-table --load", "day2/restore_table.py", TABLES,
-         "tables", when="load", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY)),
+         "tables", when="load", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY),
+         backup="spares"),
     Task("restore-table --put-back", uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | NO_PRIMARY),
-         site="writing"),
+         site="writing", backup="spares"),
     _query("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     _query("psql --at", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     _query("try", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
@@ -154,29 +162,33 @@ TASKS = {task.name: task for task in (
          runs_in=USUAL | NO_PRIMARY, finishes=RESTORE, site="single"),
 
     Task("upgrade", "day2/upgrade.py", "reboot max_transaction_seconds",
-         needs=(*MEMBERS, *REPOSITORY), runs_in=USUAL),
+         needs=SERVERS, runs_in=USUAL, backup="waits"),
     Task("upgrade --test", "day2/upgrade_trial.py", "major",
-         uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | ADOPTION | NO_PRIMARY)),
+         uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | ADOPTION | NO_PRIMARY), backup="spares"),
     Task("upgrade --major", "day2/upgrade_major.py", "major confirm max_transaction_seconds",
-         "major", runs_in=WAY_BACK | IMPORT, finishes=UPGRADE, site="single"),
-    Task("upgrade --keep", "day2/upgrade_keep.py", needs=DATA, runs_in=USUAL | WAY_BACK | PAUSED),
+         "major", runs_in=WAY_BACK | IMPORT, finishes=UPGRADE, site="single", backup="waits"),
+    Task("upgrade --keep", "day2/upgrade_keep.py", needs=DATA, runs_in=USUAL | WAY_BACK | PAUSED,
+         backup="spares"),
     Task("upgrade --undo", "day2/upgrade_undo.py", "confirm",
          needs=(), runs_in=USUAL | WAY_BACK | PAUSED | NO_PRIMARY, finishes=UPGRADE),
 
     _query("import --status", uses=MEMBERS, runs_in=~NO_PRIMARY),
     Task("import", uses=MEMBERS, needs=(), locks=False,
-         runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing"),
+         runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing", backup="spares"),
     Task("import --switch", uses=MEMBERS, needs=(),
-         runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing"),
-    Task("import --back", uses=MEMBERS, needs=(), runs_in=~NO_PRIMARY, site="writing"),
+         runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing", backup="spares"),
+    Task("import --back", uses=MEMBERS, needs=(), runs_in=~NO_PRIMARY, site="writing",
+         backup="spares"),
     _harmless("import --finish", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing"),
     _harmless("import --cancel", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing"),
     Task("adopt", "day2/adopt.py", "confirm",
          runs_in=IMPORT | OUTAGES, finishes=ADOPTION, site="single"),
     Task("adopt --undo", "day2/adopt_undo.py", "confirm",
          runs_in=IMPORT | OUTAGES, finishes=ADOPTION),
-    Task("remove", "day2/remove.py", "leaving leaving_group", "leaving", runs_in=USUAL),
-    Task("destroy", "day2/destroy.py", "delete_backups confirm", needs=(), runs_in=ANY),
+    Task("remove", "day2/remove.py", "leaving leaving_group", "leaving", runs_in=USUAL,
+         backup="waits"),
+    Task("destroy", "day2/destroy.py", "delete_backups confirm", needs=(), runs_in=ANY,
+         backup="waits"),
 )}  # fmt: skip
 RENEWAL = TASKS["rotate certificates"]
 

@@ -29,8 +29,8 @@ TASKS_PAGE = """# What can run when
 `pgha status` names what is unusual about a cluster, with the command that ends it. In such a state, some commands are refused
 before they change anything. A command can have further conditions, such as a healthy candidate.
 
-| Command | Needs these hosts | Is refused in these states |
-|---|---|---|
+| Command | Needs these hosts | Is refused in these states | While a backup is running |
+|---|---|---|---|
 {rows}
 *Restore*, *major upgrade*, *adoption* and *removal* are procedures that have begun and are not finished. *Paused* refers to Patroni, and
 *no quorum* to etcd. *Old replica* is the member that keeps the old version after a [major upgrade](upgrades.md#3-keep-it-or-undo-it). `plan` has the rules of `deploy`.
@@ -38,6 +38,8 @@ before they change anything. A command can have further conditions, such as a he
 
 A command that continues an unfinished procedure needs no primary. One that undoes it also
 runs beside other unfinished ones.
+
+A command that *warns* may end a backup, which then [starts again](backups.md#a-backup-failed). One that *waits* begins after it.
 
 **If a host is down**, a command that does not need it names it, and continues. `status`, `check`, `drift`, `rotate certificates`
 and `destroy` then end with an exit status other than 0. `deploy` and `rotate passwords` continue only with `--exclude`.
@@ -56,6 +58,7 @@ STATES = (
     "no quorum",
     "no primary",
 )
+BACKUP = {"spares": "runs", "warns": "warns", "plans": "warns of restarts", "waits": "waits"}
 COMMANDS_PAGE = ROOT / "docs" / "commands.md"
 COMMANDS_START, COMMANDS_END = "<!-- commands: written by `make reference` -->\n", "<!-- end -->"
 GROUPS = {"postgresql": "PostgreSQL", "etcd": "etcd"}
@@ -103,7 +106,7 @@ def tasks_page() -> str:
     for task in TASKS.values():
         needs = "all" if {*task.needs} == {*HOST_GROUPS} else ", ".join(task.needs)
         refused = [name for state, name in zip(State, STATES, strict=True) if task.obstacles(state)]
-        cells = f"{needs or 'any'} | {', '.join(refused) or 'none'}"
+        cells = f"{needs or 'any'} | {', '.join(refused) or 'none'} | {BACKUP[task.backup]}"
         rows.setdefault(cells, []).append(f"`{task.name}`")
     lines = [f"| {', '.join(names)} | {cells} |\n" for cells, names in rows.items()]
     return TASKS_PAGE.format(rows="".join(lines))

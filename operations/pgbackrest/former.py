@@ -5,7 +5,7 @@ from pyinfra.api import QuoteString, StringCommand
 
 from facts.as_owner import AS_OWNER
 from operations import Commands, operation
-from operations.pgbackrest import claim, clones, turns
+from operations.pgbackrest import claim, clones, repositories, turns
 from operations.pgbackrest.repositories import KEYS, RESTORE_TEST_CONFIG, UNITS
 from operations.util import files
 from operations.util.screen import say
@@ -27,6 +27,10 @@ def retire(node: Node) -> Commands:
             f"systemctl disable --now {claim.UNIT} && systemctl stop 'pgha-turn@*'",
             f"&& rm -f {turns.SCRIPT} {turns.UNIT_FILE} {claim.UNIT_FILE}",
         )
+    yield StringCommand(
+        f"systemctl disable --now {repositories.REPEAT_UNIT} 2>/dev/null;"
+        f" rm -rf {repositories.REPEAT_UNIT_FILE} {repositories.MARKS}"
+    )
     yield clones.REMOVE_READERS
     yield StringCommand(
         f"{AS_OWNER}as_owner sh -c 'rm -f \"$0\"/pgha_check_*.prom'",

@@ -107,6 +107,7 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
         *keys,
         # The test needs the keys. If it fails, no unit of a new repository is left behind.
         replace(private(CONFIG, config), check=f"{TEST_REPOSITORIES} {{}}"),
+        *repositories.repeat_files(),
         *backup_units,
         *_server_unit(node),
     ]

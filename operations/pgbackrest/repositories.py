@@ -21,6 +21,9 @@ UNITS = "/etc/systemd/system"
 KEYS = "/etc/pgha/pgbackrest-keys"
 RESTORE_TEST_CONFIG = "/etc/pgha/pgbackrest-restore-test.conf"
 BACKUP, KEEP_RESERVE = "/usr/local/bin/pgha-backup", "/usr/local/bin/pgha-keep-reserve"
+REPEAT, REPEAT_UNIT = "/usr/local/sbin/pgha-repeat-backups", "pgha-repeat-backups.service"
+REPEAT_UNIT_FILE, MARKS = f"{UNITS}/{REPEAT_UNIT}", "/var/lib/pgha-due-backups"
+REPETITIONS = 3
 
 
 def by_number(cluster: Cluster) -> dict[int, Repository]:
@@ -159,6 +162,13 @@ def unscheduled_timers(cluster: Cluster) -> list[str]:
     ]
 
 
+def repeat_files() -> list[File]:
+    """Return the script and the unit that start a failed backup again."""
+    script = files.render("pgbackrest/pgha-repeat-backups.j2", marks=MARKS, tries=REPETITIONS)
+    unit = files.render("pgbackrest/repeat.service.j2", script=REPEAT)
+    return [File(REPEAT, script, mode="755"), File(REPEAT_UNIT_FILE, unit)]
+
+
 def backup_units(cluster: Cluster) -> list[File]:
     units = []
     for number, repository in by_number(cluster).items():
@@ -171,6 +181,8 @@ def backup_units(cluster: Cluster) -> list[File]:
             path=path,
             directory=repository.path if isinstance(repository, Posix) else "",
             script=BACKUP,
+            repeat=REPEAT,
+            repeat_unit=REPEAT_UNIT,
         )
         units.append(File(path, service))
         for kind, schedule in repository.schedules.items():
@@ -198,7 +210,8 @@ def restart_timers_command(keep: Sequence[File], timers: Sequence[str]) -> Strin
         f" {KEYS}/*; do case ' {paths} ' in *\" $path \"*) continue;; esac;"
         ' case "$path" in *.timer) systemctl disable --now "${path##*/}" || exit 1;; esac;'
         ' rm -f "$path" || exit 1; done'
-        f" && systemctl daemon-reload && systemctl enable {names} && systemctl restart {names}"
+        f" && systemctl daemon-reload && systemctl enable {REPEAT_UNIT} {names}"
+        f" && systemctl restart {names}"
     )
 
 

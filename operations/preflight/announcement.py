@@ -15,6 +15,8 @@ from operations.packages import side_effects
 from operations.patroni.dynamic_config import due_restarts
 from operations.pgbackrest import restore_test
 from operations.postgresql import unlogged
+from operations.preflight import backup
+from operations.preflight.entrance import survey
 from operations.preflight.releases import platform_of
 from operations.record import applied
 from operations.secrets import load_secrets, secrets_to_deploy
@@ -90,6 +92,10 @@ def announce(node: Node) -> None:
     show = run.report if run.is_preview() else run.echo
     if node.cluster.verify.format != "json":
         show("\n".join(["", *lines, ""]))
+    # With TLS, a deploy may also restart pgBackRest's server.
+    if ends_sessions(groups) or node.cluster.pgbackrest.transport == "tls":
+        with report_errors():
+            backup.announce(survey().work)
     _ask(groups, [name for name in replaced_passwords(*secrets[:2]) if name in secrets[0].roles])
 
 

@@ -15,7 +15,7 @@ from facts.patroni import PatroniStatus
 from facts.together import Request
 from facts.unfinished import OpenImports, Unfinished
 from operations import run
-from operations.preflight import changes, disks, hosts, lock, site
+from operations.preflight import backup, changes, disks, hosts, lock, site
 from operations.util import connection
 from operations.util.errors import report_errors
 from operations.util.reading import read, read_together
@@ -106,6 +106,18 @@ def _pass(more: More, leaving: Sequence[Host], drops_unfit: bool) -> None:
     if found.nodes and disks.needs_subdirectory(next(iter(found.nodes.values()))):
         found.nodes = {name: disks.in_subdirectory(node) for name, node in found.nodes.items()}
         _look(found, more)
+    _refuse_states(found)
+    # An unfinished procedure may have stopped the writes, so its completion waits for nothing.
+    if task.backup == "waits" and backup.running(found.work) and not found.present & task.finishes:
+        backup.wait(found.work)
+        _look(found, more)
+        _refuse_states(found)
+    elif task.backup in ("waits", "warns"):
+        backup.announce(found.work)
+
+
+def _refuse_states(found: Survey) -> None:
+    task = run.task()
     obstacles = task.obstacles(found.present)
     for condition in found.conditions:
         if condition.state & obstacles:

@@ -27,6 +27,7 @@ class Work:
     + restore: the plan of a restore, a clone or an undo
     + leaving: the hosts of a removal
     + cas: the number of CAs that it trusts
+    + backups: the units of those that are running
     """
 
     restore: Mapping[str, Any] = field(default_factory=dict)
@@ -34,6 +35,7 @@ class Work:
     is_adopting: bool = False
     leaving: Sequence[str] = ()
     cas: int = 1
+    backups: Sequence[str] = ()
 
 
 def of_hosts(hosts: Mapping[str, Work]) -> list[Condition]:

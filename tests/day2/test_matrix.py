@@ -21,6 +21,7 @@ pytestmark = pytest.mark.slow
 CELLS = [(task, condition) for task in TASKS for condition in CONDITIONS]
 if os.environ.get("PGHA_MATRIX") != "whole":
     CELLS = [*zip(TASKS, cycle(CONDITIONS))]
+    CELLS = sorted({*CELLS, *product(("switchover", "restart", "reboot"), ["backup"])})
 
 
 def test_every_task_and_every_state_is_in_the_matrix() -> None:
@@ -53,8 +54,20 @@ def test_a_task_works_or_is_refused_before_any_change(
     if name in ("restart", "reinit", "switchover"):
         is_last = condition == "replica down" or WAY_BACK in present
         assert ("commits have no second copy" in run.stderr) == is_last
-    if name == "status":
+    if condition == "backup":
+        _require_no_backup_lost(name, run.stderr, changes)
+    elif name == "status":
         assert given.cause in run.stdout
+
+
+def _require_no_backup_lost(name: str, messages: str, changes: list[str]) -> None:
+    if "this waits for its end" in messages:
+        assert (TASKS[name].backup, changes[0]) == ("waits", "pgbackrest: 'the backup has ended'")
+    elif "it starts again by itself" in messages:
+        assert TASKS[name].backup != "spares"
+    else:
+        assert TASKS[name].backup in ("spares", "plans")
+        assert not re.search(r"--config -|patronictl (restart|reinit)|reboot", "\n".join(changes))
 
 
 WITH_BACKUPS = [name for name, task in TASKS.items() if task.needs == ("pgbackrest",)]

@@ -243,7 +243,7 @@ _SITUATIONS = {
     "restoring": (
         "node3",
         "echo adopting",
-        f"restore {_json.dumps(_unfinished)}\nadopting\nleaving\ncas 1",
+        f"restore {_json.dumps(_unfinished)}\nadopting\nleaving\ncas 1\nbackups",
     ),
     "paused": (
         "every host",

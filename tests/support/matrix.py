@@ -61,6 +61,7 @@ CONDITIONS = {
     "adoption": Condition("the adoption of @fake/node2 is unfinished", ADOPTION, ADOPTING),
     "removal": Condition("the removal of node4 is unfinished", REMOVAL, {"leaving": ["node4"]}),
     "import": Condition("the import of shop is open", IMPORT, {"imports": ["shop"]}),
+    "backup": Condition("A backup is running on @fake/pgbackrest", NONE, {"backup_looks": 3}),
     "new CA": Condition("the rotation of the CA is unfinished", NONE, {"cas": 2}),
     "paused": Condition("paused: no automatic failover", PAUSED, {"is_paused": True}),
     "no quorum": Condition("etcd has no quorum", NO_QUORUM, {"has_quorum": False}),

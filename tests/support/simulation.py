@@ -72,6 +72,7 @@ class Simulation:
     + versions: by member, that of its data if it is not 18
     + adoption: by host, the flags of an adoption; None for hosts that pgha has deployed
     + leaving, imports, cas: the hosts of a removal, imported databases, and trusted CAs
+    + backup_looks: a backup is running, until a task has looked at it this often
     + log: the file that gets a line for each command that changes a host
     + reads: the file that gets a line for each command that reads a host. With it, the checks run
     + history: the file that gets the state after each command, as a killed run would leave it
@@ -93,6 +94,7 @@ class Simulation:
     imports: list[str] = field(default_factory=list)
     unlogged: list[str] = field(default_factory=list)
     cas: int = 1
+    backup_looks: int = 0
     is_paused: bool = False
     has_quorum: bool = True
     was_restored: bool = False
@@ -138,7 +140,17 @@ class Simulation:
     def Unfinished(self, host: str, **__: Any) -> Work:
         is_adopting = "not-adopted" in (self.adoption or {}).get(host, ())
         upgrade = self.MajorProgress(host)
-        return Work(self.plans.get(host, {}), upgrade, is_adopting, self.leaving, self.cas)
+        plan, backups = self.plans.get(host, {}), self._backups(host)
+        return Work(plan, upgrade, is_adopting, self.leaving, self.cas, backups)
+
+    def StartingUnits(self, host: str, **__: Any) -> list[str]:
+        self.backup_looks -= 1
+        if not self.backup_looks:
+            self.note(host, "the backup has ended")
+        return self._backups(host)
+
+    def _backups(self, host: str) -> list[str]:
+        return ["pgbackrest-backup@full.service"] * (host == "pgbackrest" and self.backup_looks > 0)
 
     def OtherClaim(self, _: str) -> Claim:
         return Claim()

@@ -69,9 +69,9 @@ def of(node: Node) -> dict[str, Traces]:
         ),
         "pgbackrest": Traces(
             (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*",
-             turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE,
+             turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE, repositories.REPEAT_UNIT_FILE,
              hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf"),
-            (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, clones.HOME,
+            (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, repositories.MARKS, clones.HOME,
              *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
              f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer"),
         ),

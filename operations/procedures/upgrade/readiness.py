@@ -4,7 +4,6 @@ from pyinfra import host
 
 from facts.etcd import EtcdVotes
 from facts.patroni import PatroniStatus
-from facts.services import StartingUnits
 from facts.upgrades import OldestTransaction
 from operations import operation, run
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT
@@ -47,12 +46,6 @@ def _refuse_long_work(node: Node, action: str) -> None:
                 f" for {oldest['seconds']} s (pid {oldest['pid']})",
                 f"Wait until it has ended. To allow more than {limit} s, add"
                 f" {option('max_transaction_seconds', '3600')}.",
-            )
-    for name in (each.name for each in node.cluster.backup_hosts):
-        if units := read_if_up(StartingUnits, name, True, pattern="pgbackrest-backup*"):
-            raise ClusterError(
-                f"cannot {action}: a backup is running, and would fail",
-                f"Wait until it has ended, or run `sudo systemctl stop {units[0]}` on {name}.",
             )
 
 

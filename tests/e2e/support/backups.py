@@ -61,5 +61,6 @@ def fail_once(host: str, job: str) -> None:
         f"mkdir {folder} && cat >{folder}/fail.conf && systemctl daemon-reload"
         f" && ! systemctl restart {job} && rm -r {folder} && systemctl daemon-reload"
         f" && systemctl is-failed {job}",
-        stdin="[Service]\nExecStartPre=/bin/false\n",
+        # Without its own first command, a backup is not marked for a repetition.
+        stdin="[Service]\nExecStartPre=\nExecStartPre=/bin/false\n",
     )

@@ -13,6 +13,8 @@ commands:
   - |
     repo1-cipher-type=aes-256-cbc
     repo1-cipher-pass=backupCipherPass8
+- write /usr/local/sbin/pgha-repeat-backups root:root 755
+- write /etc/systemd/system/pgha-repeat-backups.service root:root 644
 - write /etc/systemd/system/pgbackrest-backup@.service root:root 644
 - command: write /etc/systemd/system/pgbackrest-backup@full.timer root:root 644 if sed -n s/^OnCalendar=//p {} | xargs -d '\n' systemd-analyze calendar >/dev/null
   stdin_has:
@@ -20,7 +22,7 @@ commands:
     OnCalendar=Sun 01:00
   - |
     Persistent=true
-- command: write /etc/systemd/system/pgbackrest-backup@diff.timer root:root 644 if sed -n s/^OnCalendar=//p {} | xargs -d '\n' systemd-analyze calendar >/dev/null && for path in /etc/systemd/system/pgbackrest-backup*@*.timer /etc/systemd/system/pgbackrest-backup*@.service /etc/pgha/pgbackrest-keys/*; do case ' /etc/systemd/system/pgbackrest-backup@.service /etc/systemd/system/pgbackrest-backup@full.timer /etc/systemd/system/pgbackrest-backup@diff.timer ' in *" $path "*) continue;; esac; case "$path" in *.timer) systemctl disable --now "${path##*/}" || exit 1;; esac; rm -f "$path" || exit 1; done && systemctl daemon-reload && systemctl enable pgbackrest-backup@full.timer pgbackrest-backup@diff.timer && systemctl restart pgbackrest-backup@full.timer pgbackrest-backup@diff.timer
+- command: write /etc/systemd/system/pgbackrest-backup@diff.timer root:root 644 if sed -n s/^OnCalendar=//p {} | xargs -d '\n' systemd-analyze calendar >/dev/null && for path in /etc/systemd/system/pgbackrest-backup*@*.timer /etc/systemd/system/pgbackrest-backup*@.service /etc/pgha/pgbackrest-keys/*; do case ' /etc/systemd/system/pgbackrest-backup@.service /etc/systemd/system/pgbackrest-backup@full.timer /etc/systemd/system/pgbackrest-backup@diff.timer ' in *" $path "*) continue;; esac; case "$path" in *.timer) systemctl disable --now "${path##*/}" || exit 1;; esac; rm -f "$path" || exit 1; done && systemctl daemon-reload && systemctl enable pgha-repeat-backups.service pgbackrest-backup@full.timer pgbackrest-backup@diff.timer && systemctl restart pgbackrest-backup@full.timer pgbackrest-backup@diff.timer
   stdin_has:
   - |
     OnCalendar=Mon..Sat 01:00
