@@ -5,7 +5,8 @@
 
 A target is `latest`, a time with its zone, an LSN, `xid:<number>`, `name:<restore point>`,
 `before:<transaction of pgha accidents>`, or the label of a backup for its end.
-`--data repository=<name>` restores from another repository.
+`--data repository=<name>` restores from another repository, and `--data timeline=<number>` follows
+another timeline.
 
 A backup is first restored beside the data of one member and recovered to the target, while the
 cluster runs. A target that cannot be reached is refused at this point. Then every member stops, the

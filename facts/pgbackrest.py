@@ -17,7 +17,7 @@ DAMAGED_CATALOG = re.compile(
     r"\[\w*(Format|Checksum|Crypto|FileMissing)Error\] unable to load info.*'"
 )
 # What pgBackRest decrypts of a damaged file is neither UTF-8 nor valid in JSON.
-AS_TEXT = r"LC_ALL=C tr '\t' ' ' | LC_ALL=C tr -cd '\n -~'"
+AS_TEXT = r"LC_ALL=C tr -cd '\t\n -~'"
 T = TypeVar("T")
 
 

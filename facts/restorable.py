@@ -9,28 +9,13 @@ from pyinfra.api import StringCommand
 from typing_extensions import override
 
 from facts.archive import pgbackrest
-from facts.pgbackrest import NO_BACKUP, NO_STANZA, OK, PgbackrestFact
+from facts.pgbackrest import AS_TEXT, NO_BACKUP, NO_STANZA, OK, PgbackrestFact
 from pgha.procedures.restore.pitr import Archive, Backup
 from pgha.wal import parse_lsn
 
 HISTORY = re.compile(r"history ([0-9A-F]{8})\.history")
 FILE_MISSING, NOT_DECRYPTED = "55", "95"  # exit statuses of pgBackRest
 SEGMENT = re.compile(r"[0-9A-F]{24}")
-# Reads the names of the segments in the directory $1, and prints the timeline in use unless it is
-# the newest one. The cluster has continued on an older one if its WAL both reaches further and was
-# archived later. After a restore, only the first is true; after a failover, only the second.
-OLDER_TIMELINE = r"""older_timeline() (
-    archived() {
-        backrest repo-ls --output=json --filter="^$2-" "$1/${2%????????}" |
-            sed -n 's/.*"time":\([0-9]*\).*/\1/p'
-    }
-    names=$(cut -c 1-24 | LC_ALL=C sort)
-    newest=$(echo "$names" | tail -n 1)
-    furthest=$(echo "$names" | LC_ALL=C sort -k 1.9 | tail -n 1)
-    [ "$furthest" != "$newest" ] || exit 0
-    [ "$(archived "$1" "$furthest")" -gt "$(archived "$1" "$newest")" ] || exit 0
-    echo $((0x${furthest%????????????????}))
-)"""
 
 
 class Restorable(TypedDict):
@@ -69,7 +54,7 @@ class RestorableBackups(PgbackrestFact[Restorable | None]):
         self.database = database
         return StringCommand(
             f"{_backrest(stanza, repository, config, as_of)} date +%s;"
-            " backrest --output=json info || echo null"
+            f" {{ backrest --output=json info || echo null; }} | {AS_TEXT}"
         )
 
     @override
@@ -147,18 +132,17 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         database: int = 0, as_of: str = "",
     ) -> StringCommand:  # fmt: skip
         archive = shlex.quote(f"archive/{stanza}")
-        read = ' backrest repo-get "$path/$name";' if histories else ""
+        read = f' backrest repo-get "$path/$name" | {AS_TEXT};' if histories else ""
         # There is one archive per major version or system identifier, such as 17-1 and 18-2. The
         # last one is in use.
         return StringCommand(
-            f"{_backrest(stanza, repository, config, as_of)} {OLDER_TIMELINE};"
+            f"{_backrest(stanza, repository, config, as_of)}"
             f" if ids=$(backrest repo-ls {archive}) &&"
             f" id=$(echo \"$ids\" | grep -E '^[0-9]+-{database or '[0-9]+'}$'"
             " | sort -t- -k2n | tail -n1) &&"
             f' path={archive}/$id && names=$(backrest repo-ls --recurse "$path"); then'
-            ' segments=$(echo "$names"'
-            " | sed -nE 's|^.*/([0-9A-F]{24})-[0-9a-f]{40}.*$|\\1|p' | sort -u);"
-            ' echo "$path $(echo "$segments" | older_timeline "$path")"; echo "$segments";'
+            ' echo "$path"; echo "$names"'
+            " | sed -nE 's|^.*/([0-9A-F]{24})-[0-9a-f]{40}.*$|\\1|p' | sort -u;"
             " for name in $(echo \"$names\" | grep -E '^[0-9A-F]{8}[.]history$'); do"
             f' echo "history $name";{read} done; echo end; else echo unknown; fi'
         )
@@ -176,8 +160,7 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
                 segments.add(line)
             elif timeline:
                 histories[timeline] += f"{line}\n"
-        path, _, in_use = output[0].partition(" ")
-        return Archive(frozenset(segments), histories, int(in_use or 0), path)
+        return Archive(frozenset(segments), histories, path=output[0])
 
 
 class StanzaIsDamaged(PgbackrestFact[bool | None]):

@@ -95,7 +95,7 @@ def _query(name: str, script: str = "", options: str = "", **more: object) -> Ta
 
 
 DEPLOYS = "phases replaced_hosts new_repository restarts new_data drop bootstrap rotate ca renew"
-TABLES = "target repository as_of tables database load"
+TABLES = "target repository as_of timeline tables database load"
 USUAL = REMOVAL | IMPORT
 # The members may be in any role, so these prevent no work on a single one.
 ROLES_ARE_FREE = USUAL | RESTORE | WAY_BACK | ADOPTION
@@ -153,12 +153,12 @@ TASKS = {task.name: task for task in (
     _query("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     _query("psql --at", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     _query("try", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
-    Task("restore", "day2/restore.py", "target repository as_of confirm", "target", needs=DATA,
-         runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
+    Task("restore", "day2/restore.py", "target repository as_of timeline confirm", "target",
+         needs=DATA, runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
     # Without a quorum, it can only cancel a restore that has stopped no member.
     Task("restore --undo", "day2/restore_undo.py", "target confirm", "target", needs=DATA,
          runs_in=USUAL | WAY_BACK | NO_PRIMARY | NO_QUORUM, finishes=RESTORE, site="writing"),
-    Task("clone", "day2/clone.py", "target as_of confirm", "target", needs=DATA,
+    Task("clone", "day2/clone.py", "target as_of timeline confirm", "target", needs=DATA,
          runs_in=USUAL | NO_PRIMARY, finishes=RESTORE, site="single"),
 
     Task("upgrade", "day2/upgrade.py", "reboot max_transaction_seconds",

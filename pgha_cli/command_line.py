@@ -139,6 +139,12 @@ def command(heading: str, name: str | None = None, **settings: Any) -> Callable[
     return decorate
 
 
+TIMELINES = click.IntRange(1)
+TIMELINE = click.option(
+    "--timeline", type=TIMELINES, metavar="NUMBER", help=Options.model_fields["timeline"].title
+)
+
+
 def options(*names: str) -> Callable[[F], F]:
     """Add options of the scripts to a command, as pgha/settings/options.py describes them."""
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
-# pgBackRest's exit statuses for a file that is malformed, cannot be opened, is missing, or cannot be
+# pgBackRest's exit statuses for a file that is malformed, missing, or cannot be opened or
 # decrypted. Any other failure, such as a timeout, says nothing about the file.
 FILE_ERRORS = (29, 41, 53, 55, 95)
 OTHER_ERROR = 99  # in the output of `info`

@@ -8,7 +8,6 @@ from facts.as_owner import AS_OWNER
 from facts.disks import RoomForCopy
 from facts.pgbackrest import INSPECT
 from facts.postgresql import DatabaseMebibytes
-from facts.restorable import OLDER_TIMELINE
 from facts.together import Request
 from operations import Commands, operation, run
 from operations.pgbackrest import inspection, repositories, site, turns
@@ -130,7 +129,6 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
         bin=node.platform.postgresql_bin,
         config=RESTORE_TEST_CONFIG,
         keep_reserve=repositories.KEEP_RESERVE,
-        older_timeline=OLDER_TIMELINE,
         wal_mib=_wal_mib(cluster),
         libraries=shlex.quote(parameters.get(PRELOAD, "")),
         query=shlex.quote(settings.restore_test_query),

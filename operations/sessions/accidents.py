@@ -79,6 +79,9 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
     backups, archive = read_repository(source, Target("latest"))
     if not archive.segments:
         raise ClusterError("the repository has no WAL", "Run `pgha check` to see why.")
+    if catalog and archive.chosen not in (0, archive.in_use or archive.newest_timeline):
+        catalog = []
+        notes.append("on this timeline, some tables have only the number of their file")
     history = pitr.timeline_history(archive, archive.timeline)
     request = Request(
         pgbackrest=[

@@ -117,6 +117,12 @@ class Options(Component, prefix=""):
         title="Read a bucket with versions as it was at this time, before backups were deleted.",
         description='a time, such as "2026-03-01 14:30+01:00"',
     )
+    timeline: int | None = Field(
+        None,
+        ge=1,
+        title="Follow this timeline, such as one that a restore has abandoned.",
+        description="the number of a timeline, such as 2",
+    )
     database: str | None = Field(
         None,
         title="The database, if it is not the first one of the settings.",

@@ -26,6 +26,8 @@ from pgha.procedures.migration.report import parse_limit
 from pgha.procedures.restore.accidents import parse_moment
 from pgha.procedures.restore.targets import Target, parse_target
 from pgha_cli.command_line import (
+    TIMELINE,
+    TIMELINES,
     YES,
     command,
     enter,
@@ -44,6 +46,7 @@ PASSED_ON = {"ignore_unknown_options": True, "allow_interspersed_args": False}
 @click.option("--at", metavar="TIME", help="Read a copy of that time instead: an age or a time.")
 @click.option("--before", metavar="TRANSACTION", help="The same for a line of `pgha accidents`.")
 @options("repository", "as_of")
+@TIMELINE
 @click.argument("database", default="postgres")
 @click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
 def psql(replica: bool, database: str, arguments: Sequence[str], **given: str | None) -> None:
@@ -66,7 +69,8 @@ def psql(replica: bool, database: str, arguments: Sequence[str], **given: str | 
     past, others = parser.parse_known_args(arguments)
     if any(value is not None for value in vars(past).values()):
         target = _past(past.at, past.before, replica)
-        source = own_repository(enter("psql --at"), past.repository, past.as_of)
+        timeline = None if past.timeline is None else TIMELINES(past.timeline)
+        source = own_repository(enter("psql --at"), past.repository, past.as_of, timeline)
         sys.exit(look.psql(source, target, database, others))
     cluster = enter("psql")
     if not re.search(r"^postgres(ql)?://|\b(dbname|user) *=", database):  # no connection string

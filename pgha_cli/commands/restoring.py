@@ -19,7 +19,7 @@ from pgha.procedures.restore.targets import parse_target
 from pgha.settings.repositories import MAIN
 from pgha.tasks import option
 from pgha_cli import log
-from pgha_cli.command_line import YES, command, enter, inventory, options, program, run
+from pgha_cli.command_line import TIMELINE, YES, command, enter, inventory, options, program, run
 
 HEADING = "Backups"
 BEFORE = click.option(
@@ -54,9 +54,10 @@ def backup(kind: str, repository: str | None) -> None:
 @click.option("--database", metavar="NAME", help="Only this database.")
 @click.option("--json", "is_json", is_flag=True, help="Print JSON.")
 @options("repository", "as_of")
+@TIMELINE
 def list_accidents(
     tables: Sequence[str], since: str, until: str | None, database: str | None, is_json: bool,
-    repository: str | None, as_of: str | None,
+    repository: str | None, as_of: str | None, timeline: int | None,
 ) -> None:  # fmt: skip
     """List each DROP, TRUNCATE, and large DELETE or UPDATE, newest first.
 
@@ -73,8 +74,8 @@ def list_accidents(
             "Use an earlier time for --since, such as 7d.",
         )
     tables, cluster = names.split(tables), enter("accidents")
-    source = own_repository(cluster, repository, as_of)
-    selected = {"repository": repository, "as_of": source.as_of}
+    source = own_repository(cluster, repository, as_of, timeline)
+    selected = {"repository": repository, "as_of": source.as_of, "timeline": timeline}
     selection = " ".join(option(name, value) for name, value in selected.items() if value)
     question = accidents.Question(start, end, tables, database, program(), selection)
     accidents.show(cluster, source, question, is_json)
@@ -90,10 +91,11 @@ def list_accidents(
     help="Put back the data from before a restore, or cancel an unfinished one.",
 )
 @click.option("--new-hosts", is_flag=True, help="All hosts were lost: also deploy to the new ones.")
+@TIMELINE
 @options("repository", "as_of", "confirm")
 def restore(
     target: str | None, before: str | None, preview: bool, undo: bool, repository: str | None,
-    new_hosts: bool, as_of: str | None, confirm: str | None,
+    new_hosts: bool, timeline: int | None, as_of: str | None, confirm: str | None,
 ) -> None:  # fmt: skip
     """Restore the whole cluster to an earlier time, in place. The old data is kept.
 
@@ -107,8 +109,10 @@ def restore(
         pgha restore latest --new-hosts
         pgha restore --undo 20260301T143512Z
     """
-    if before and undo:
-        raise click.UsageError("--undo takes the time of a restore, and not --before.")
+    if undo and (before or timeline):
+        raise click.UsageError(
+            "--undo takes the time of a restore, and not --before or --timeline."
+        )
     target = _target(target, before)
     if not (target or undo):
         raise ClusterError("no time given", "Add one, such as 2026-03-01 14:29+01:00.")
@@ -118,7 +122,7 @@ def restore(
     data = {"target": target, "repository": repository, "as_of": as_of, "confirm": confirm}
     if new_hosts and target:
         _deploy_empty(target, as_of)
-    run("restore --undo" if undo else "restore", data, *more)
+    run("restore --undo" if undo else "restore", data | {"timeline": timeline}, *more)
 
 
 def _deploy_empty(target: str, as_of: str | None) -> None:
@@ -144,11 +148,12 @@ def _deploy_empty(target: str, as_of: str | None) -> None:
 )
 @click.option("--limit", metavar="HOST", hidden=True)
 @options("database", "load", "repository", "as_of")
+@TIMELINE
 @YES
 def restore_table(
     tables: Sequence[str], at: str | None, before: str | None, puts_back: bool, lost_rows: bool,
     limit: str | None, database: str | None, load: str | None, yes: bool,
-    repository: str | None, as_of: str | None,
+    repository: str | None, as_of: str | None, timeline: int | None,
 ) -> None:  # fmt: skip
     """Restore tables, rows or a database, while the cluster keeps running.
 
@@ -174,10 +179,12 @@ def restore_table(
         cluster = enter("restore-table --put-back", not yes)
         name, folder = database or cluster.app.database, log.state_folder(inventory())
         request = put_back.Request(moment, name, tables, lost_rows, puts_back, folder)
-        put_back.restore(own_repository(cluster, repository, as_of), request)
+        put_back.restore(own_repository(cluster, repository, as_of, timeline), request)
     else:
-        data = {"target": target, "tables": ",".join(tables) or None, "database": database}
-        data |= {"load": load, "repository": repository, "as_of": as_of}
+        data = {
+            "target": target, "tables": ",".join(tables) or None, "database": database,
+            "load": load, "repository": repository, "as_of": as_of, "timeline": timeline,
+        }  # fmt: skip
         run("restore-table", data, *([f"--limit={limit}"] if limit else []))
 
 
@@ -196,10 +203,12 @@ def test_backup(repository: str | None) -> None:
 @click.argument("target", required=False)
 @BEFORE
 @click.option("--preview", is_flag=True, help="Only show what the clone would do.")
+@TIMELINE
 @options("as_of", "confirm")
 def clone(
-    target: str | None, before: str | None, preview: bool, as_of: str | None, confirm: str | None
-) -> None:
+    target: str | None, before: str | None, preview: bool, timeline: int | None,
+    as_of: str | None, confirm: str | None,
+) -> None:  # fmt: skip
     """Replace this cluster's data with a backup of another one.
 
     The setting `clone_source` names the other one.
@@ -210,4 +219,4 @@ def clone(
     """
     more = ["--dry"] if preview else []
     data = {"target": _target(target, before) or "latest", "as_of": as_of, "confirm": confirm}
-    run("clone", data, *more)
+    run("clone", data | {"timeline": timeline}, *more)

@@ -42,7 +42,7 @@ def test_a_dry_run_prints_the_summary_once_and_needs_no_confirmation(secrets_fil
         "  disk space   2158 MiB on each of @fake/node1, @fake/node2, @fake/node3",
         "               the data, a tenth more, and 2048 MiB that stay free",
         f"  old data     kept in {old_data} on each of them",
-        "  lost         everything committed after the target; only the old data still has it",
+        "  lost         everything committed after the target; timeline 1 of the archive keeps it",
     ]
     assert old_data.startswith("/data/pgdata.before-2")
 

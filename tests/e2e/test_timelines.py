@@ -63,3 +63,17 @@ def test_a_restore_of_the_cluster_has_the_last_commit():
     sql("UPDATE later SET n = 8")
     pgha("restore", "latest", "--confirm", "pgha")
     assert sql("TABLE later") == "8"
+
+
+def test_what_a_restore_has_abandoned_can_be_read_and_restored():
+    moment = sql("SELECT now()")
+    sql("SET ROLE app; CREATE TABLE abandoned AS SELECT 9 AS n")
+    report = pgha("restore", moment, "--confirm", "pgha")
+    assert sql("SELECT to_regclass('abandoned')") == ""
+    ((look, timeline),) = re.findall(r"pgha (psql .*(--timeline \d+).*)", report)
+    assert "9" in pgha(*look.split(), "-Atc", "TABLE abandoned").splitlines()
+    pgha("restore-table", "abandoned", "--at", "latest", *timeline.split(), "--put-back", "-y")
+    assert sql("TABLE abandoned") == "9"
+    sql("DROP TABLE abandoned")
+    pgha("restore", "latest", *timeline.split(), "--confirm", "pgha")
+    assert sql("TABLE abandoned") == "9"

@@ -29,7 +29,7 @@ from facts.files import FilesAndUnits, KnownFilesAndUnits, redacted
 from facts.host import DataDirectory
 from facts.patroni import AppliedConfiguration, PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
-from facts.restorable import OLDER_TIMELINE, ArchiveListing, RestorableBackups
+from facts.restorable import ArchiveListing, RestorableBackups
 from facts.restore import RestoreProgress
 from facts.ssh import SshKeys
 from pgha.deploy.record import Record
@@ -322,22 +322,6 @@ def test_archive_listing_contains_segments_and_timeline_histories(tmp_path: Path
     line = fake + command.removeprefix("cd / &&")
     done = subprocess.run(["bash", "-c", line], capture_output=True, text=True, check=True)
     assert ArchiveListing().process(done.stdout.splitlines()) == Archive(frozenset({name}), {2: ""})
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "timeline"),
-    [
-        pytest.param((9, 200), (5, 100), "10", id="a promotion by hand"),
-        pytest.param((9, 100), (5, 200), "", id="a restore"),
-        pytest.param((5, 200), (5, 100), "", id="a lost primary has returned"),
-    ],
-)
-def test_the_archive_shows_that_an_older_timeline_is_in_use(old, new, timeline):
-    times = {f"0000000A{old[0]:016}": old[1], f"0000000B{new[0]:016}": new[1]}
-    answers = " ".join(f"""*{name}*) echo '"time":{time}' ;;""" for name, time in times.items())
-    script = f"backrest() {{ case $3 in {answers} esac; }}; {OLDER_TIMELINE}; older_timeline path"
-    output = subprocess.check_output(["sh", "-ec", script], input="\n".join(times), text=True)
-    assert output.strip() == timeline
 
 
 def test_restore_progress_of_this_machine(tmp_path: Path) -> None:

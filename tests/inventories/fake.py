@@ -404,7 +404,7 @@ def _outputs(name):
     }
     usual = {part: text for part, text in usual.items() if part not in changed}
     first = {
-        "echo adopting": "restore \nadopting\nleaving\ncas",
+        "echo adopting": "restore \nadopting\nleaving\ncas\nbackups",
         "applied.json ; awk": "end",
         "readlink -m": "path /data/x\n" * {"haproxy": 0, "pgbackrest": 3}.get(name, 2) + "end",
         "ss -Hlntp": "end",

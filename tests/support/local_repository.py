@@ -58,7 +58,7 @@ class Scene:
     # --- building -----------------------------------------------------------------------------
 
     def build(self) -> None:
-        """Take two full backups, a differential and an incremental one. Then change the timeline."""
+        """Take two full backups, a differential and an incremental one, and promote."""
         self._install()
         server = self.server
         # Small segments save time. Their names are the usual ones, up to the 256th.

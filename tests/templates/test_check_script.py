@@ -16,7 +16,7 @@ LABEL = "20250105-010000F_20250106-010000D"
 def check(
     folder: Path, action: str, job: str, output: str = "", status: int = 0, result: str = ""
 ) -> subprocess.CompletedProcess[str]:
-    """Run pgha-check with a fake pgbackrest and inspection that print `output` and exit with `status`."""
+    """Run pgha-check with fake programs that print `output` and exit with `status`."""
     (folder / f"run-{job}").mkdir(exist_ok=True)
     cluster = cluster_with(pgbackrest_metrics_path="/var/metrics")
     restore_test = folder / "restore-test"

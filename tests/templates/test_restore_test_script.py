@@ -6,6 +6,7 @@ The script runs unchanged, with fake programs that behave as on the repository h
 import fcntl
 import hashlib
 import os
+import re
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,9 +14,9 @@ from pathlib import Path
 
 import pytest
 
-from facts.restorable import OLDER_TIMELINE
 from operations.util import files
 from tests.support.clusters import cluster_with
+from tests.support.rendered import text_of
 
 LABEL, STOPPED = "20250105-010000F_20250106-010000D", 1736125210
 SEGMENTS = {f"0000000100000000000000{number:02X}": f"WAL {number}" for number in (9, 10, 11)}
@@ -116,7 +117,7 @@ class RestoreTest:
             "restore/pgha-restore-test.j2", cluster=cluster, bin=self.folder, config="/etc/x.conf",
             keep_reserve="./keep-reserve",
             libraries="pgaudit",
-            wal_mib=1024, older_timeline=OLDER_TIMELINE,
+            wal_mib=1024,
             query=query, expected=expected,
         )  # fmt: skip
         return text.replace("/data/pgha-restore-test", str(self.work))
@@ -355,3 +356,21 @@ def test_another_format_of_the_list_of_backups_is_an_error(restore_test, key):
     info = restore_test.folder / "info"
     info.write_text(info.read_text().replace(f'}},"{key}"', f',"new":1}},"{key}"'))
     assert "prints another format" in restore_test.run().stderr
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "timeline"),
+    [
+        pytest.param((9, 200), (5, 100), "10", id="a promotion by hand"),
+        pytest.param((9, 100), (5, 200), "", id="a restore"),
+        pytest.param((5, 200), (5, 100), "", id="a lost primary has returned"),
+    ],
+)
+def test_the_archive_shows_that_an_older_timeline_is_in_use(old, new, timeline):
+    times = {f"0000000A{old[0]:016}": old[1], f"0000000B{new[0]:016}": new[1]}
+    answers = " ".join(f"""*{name}*) echo '"time":{time}' ;;""" for name, time in times.items())
+    text = text_of("debian", "pgbackrest", "/usr/local/bin/pgha-restore-test")
+    (function,) = re.findall(r"(?ms)^older_timeline\(\).*?^\)", text)
+    script = f"backrest() {{ case $3 in {answers} esac; }}; {function}; older_timeline path"
+    output = subprocess.check_output(["sh", "-ec", script], input="\n".join(times), text=True)
+    assert output.strip() == timeline

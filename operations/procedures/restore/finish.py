@@ -1,6 +1,7 @@
 """After the promotion: wait for the primary, take its first backup, and report the result."""
 
 from datetime import UTC, datetime
+from shlex import quote
 
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
@@ -149,6 +150,10 @@ def report(node: Node, plan: RestorePlan) -> list[str]:
         if cluster.postgresql.wal_dir:
             rows.append(("old WAL", "where its pg_wal links to; remove that with it"))
         rows.append(("to undo", f"{command('restore --undo', target=plan.stamp)}"))
+    if plan.abandoned:
+        past, database = f"--at latest --timeline {plan.abandoned}", quote(cluster.app.database)
+        rows.append(("what is lost", f"pgha psql {past} {database}"))
+        rows.append(("", f"pgha restore-table TABLE {past} --load"))
     target = "" if plan.is_undo else f" to {plan.target}"
     return [
         "",

@@ -40,6 +40,8 @@ class RestorePlan:
     + is_other_database: the running cluster has another database system identifier
     + stray: the newest timeline in the archive, if the cluster has not written it
     + as_of: the repository is read as it was at this time, or ""
+    + is_chosen: the user has named the timeline
+    + abandoned: the cluster's timeline so far, if the archive keeps commits that the restore drops
     """
 
     target: str
@@ -54,6 +56,8 @@ class RestorePlan:
     is_other_database: bool = False
     as_of: str = ""
     stray: int = 0
+    is_chosen: bool = False
+    abandoned: int = 0
 
     @property
     def is_undo(self) -> bool:

@@ -4,8 +4,8 @@ Whatever would make the restore fail or overwrite something is refused here, whi
 unchanged.
 """
 
-from collections.abc import Callable, Mapping
-from dataclasses import asdict
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, replace
 from datetime import UTC, datetime
 
 from facts.patroni import PatroniStatus
@@ -104,7 +104,7 @@ def confirm_plan(
 def _continue_plan(
     cluster: Cluster, target: str, plan: RestorePlan
 ) -> tuple[RestorePlan, list[str]]:
-    if plan.target == target:
+    if plan.target == target and run.options().timeline in (None, plan.timeline):
         return plan, [f"{plan.title(cluster)} to {target} continues (begun {plan.stamp})"]
     found = states.of_restore(asdict(plan))
     raise ClusterError(found.problem, found.hint)
@@ -150,12 +150,26 @@ def new_plan(
         is_other_database=is_other,
         as_of=source.as_of,
         stray=max(archive.strays, default=0),
+        is_chosen=bool(archive.chosen),
     )
-    backup = path.backups[0]
+    if not plan.replaces_database and (recovery_target.kind != "latest" or plan.is_chosen):
+        plan = replace(plan, abandoned=archive.in_use or archive.newest_timeline)
+    return plan, _summary(cluster, plan, source, path, needed_mib, notes)
+
+
+def _summary(
+    cluster: Cluster, plan: RestorePlan, source: BackupSource, path: RecoveryPath,
+    needed_mib: int, notes: Sequence[str],
+) -> list[str]:  # fmt: skip
+    recovery_target, backup = parse_target(plan.target), path.backups[0]
+    hosts = (each.name for each in cluster.postgres_members if each.name not in run.absent)
     older = f", or one of {len(path.backups) - 1} older backups" if len(path.backups) > 1 else ""
     ended = f"{datetime.fromtimestamp(backup.stop_time, UTC):%Y-%m-%d %H:%M:%S} UTC"
     later = "from this transaction on" if recovery_target.kind == "before" else "after the target"
     lost = "everything in this cluster" if plan.origin else f"everything committed {later}"
+    kept = "only the old data still has it"
+    if plan.abandoned:
+        kept = f"timeline {plan.abandoned} of the archive keeps it"
     rows = [
         ("from", f"backup {backup.label} ({ended}) of {source.name}{older}"),
         ("timeline", str(plan.timeline)),
@@ -163,12 +177,12 @@ def new_plan(
         ("disk space", f"{needed_mib} MiB on each of {', '.join(hosts)}"),
         ("", f"the data, a tenth more, and {cluster.postgresql.min_free_mib} MiB that stay free"),
         ("old data", f"kept in {plan.old_data(cluster)} on each of them"),
-        ("lost", f"{lost}; only the old data still has it"),
+        ("lost", f"{lost}; {kept}"),
     ]
     rows += [("note", note) for note in notes]
     if plan.is_other_database:
         rows.insert(0, ("replaces", "another database, which is running now"))
-    return plan, [f"{plan.title(cluster)} to {recovery_target}", *fields(rows)]
+    return [f"{plan.title(cluster)} to {recovery_target}", *fields(rows)]
 
 
 def _refuse_immovable(cluster: Cluster, hosts: Mapping[str, RestoreState]) -> None:

@@ -145,7 +145,7 @@ def promote(node: Node, plan: RestorePlan) -> Commands:
             )
         highest = max(plan.highest, archive.newest_timeline)
         is_own_latest = plan.target == "latest" and not (plan.origin or plan.as_of)
-        follows_failover = is_own_latest and highest != plan.stray
+        follows_failover = is_own_latest and not plan.is_chosen and highest != plan.stray
         desired = script_files(node, plan, highest if follows_failover else plan.timeline, highest)
         changed = files.differing(desired, files.read(desired))
         yield from files.write(changed, "systemctl daemon-reload")

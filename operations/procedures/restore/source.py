@@ -18,6 +18,7 @@ from operations.util.wait import within
 from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
+from pgha.procedures.restore import timelines
 from pgha.procedures.restore.accidents import parse_moment
 from pgha.procedures.restore.pitr import Archive, RecoveryPath, could_reach
 from pgha.procedures.restore.targets import Target
@@ -43,6 +44,7 @@ class BackupSource:
     + number: the number that pgBackRest's options have for it there
     + config: pgBackRest's configuration for the repository of a cluster that is cloned, or ""
     + as_of: the time whose versions of the files are read, or "" for the present ones
+    + timeline: the one that the user has chosen
     """
 
     name: str
@@ -51,6 +53,7 @@ class BackupSource:
     number: int = 1
     config: str = ""
     as_of: str = ""
+    timeline: int | None = None
 
     @property
     def variables(self) -> list[str]:
@@ -74,16 +77,19 @@ class BackupSource:
 
 def selected_repository(cluster: Cluster) -> BackupSource:
     """Return the repository of `--data repository=`, or the main one."""
-    return own_repository(cluster, run.options().repository, run.options().as_of)
+    options = run.options()
+    return own_repository(cluster, options.repository, options.as_of, options.timeline)
 
 
-def own_repository(cluster: Cluster, name: str | None, as_of: str | None = None) -> BackupSource:
+def own_repository(
+    cluster: Cluster, name: str | None, as_of: str | None = None, timeline: int | None = None
+) -> BackupSource:
     """Return a repository of this cluster; raises ClusterError if there is none of that name."""
     number = repositories.find_number(cluster, name or MAIN)
     repository = repositories.by_number(cluster)[number]
     return BackupSource(
         f"repository {repository.name}", place.name(cluster), cluster.stanza, number,
-        as_of=target_time(repository, as_of),
+        as_of=target_time(repository, as_of), timeline=timeline,
     )  # fmt: skip
 
 
@@ -111,7 +117,7 @@ def clone_source(node: Node) -> BackupSource:
     store = source.store if isinstance(source, DirectSource) else None
     repository = BackupSource(
         source.label, member.name, source.stanza, source.repository, SOURCE_CONFIG,
-        target_time(store, run.options().as_of),
+        target_time(store, run.options().as_of), run.options().timeline,
     )  # fmt: skip
     content = repository.read(RestorableBackups)
     if not (content and content["backups"]):
@@ -161,6 +167,10 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
         )
     if len(archive.timelines) > 1 and not (source.config or source.as_of):
         archive = archive.of_primary(postgresql.timeline(run.cluster()).get(backups["system"]))
+    if source.timeline:
+        return backups, timelines.choose(archive, source.timeline)
+    if target.kind != "backup":
+        timelines.require_certain(archive, backups["backups"])
     return backups, archive
 
 
@@ -170,6 +180,7 @@ def ignored(archive: Archive) -> list[str]:
         f"timeline {stray} is ignored, since the cluster has continued on {archive.timeline}: see"
         ' "The archive has a stray timeline" in docs/backups.md'
         for stray in archive.strays
+        if not archive.chosen
     ]
 
 
@@ -197,10 +208,15 @@ def abandoned(target: Target, path: RecoveryPath, archive: Archive) -> list[str]
     if target.kind in ("latest", "backup"):
         return []
     history = archive.histories.get(path.timeline, "")
-    return [
-        f"what an earlier restore gave up ({end}) is not included; only its old data has it"
-        for end in wal.restores(history, path.backups[0].stop_lsn)
-    ]
+    notes = []
+    for end in wal.restores(history, path.backups[0].stop_lsn):
+        # A restore begins the timeline after the newest one.
+        given_up = min(number for number, text in archive.histories.items() if end in text) - 1
+        notes.append(
+            f"what an earlier restore gave up ({end}) is not included;"
+            f" {option('timeline', given_up)} has it"
+        )
+    return notes
 
 
 def read_tablespaces(source: BackupSource, path: RecoveryPath) -> dict[str, list[str]]:

@@ -12,6 +12,7 @@ from itertools import pairwise
 from pgha import wal
 from pgha.errors import ClusterError
 from pgha.procedures.restore.targets import Target
+from pgha.tasks import option
 from pgha.wal import LSN, SEGMENT_BYTES, format_lsn, parse_lsn
 
 RESTORE_BY_HAND = (
@@ -40,14 +41,16 @@ class Backup:
 class Archive:
     """The WAL archive: names of segments, and the content of history files by timeline ID.
 
-    + in_use: the cluster's timeline, if something shows that it is not the newest one
+    + in_use: the timeline of the running primary, if that is known
     + path: in the repository
+    + chosen: the timeline that the user wants to follow instead of the cluster's
     """
 
     segments: frozenset[str]
     histories: Mapping[int, str]
     in_use: int = 0
     path: str = field(default="", compare=False)
+    chosen: int = 0
 
     @property
     def timelines(self) -> set[int]:
@@ -60,12 +63,12 @@ class Archive:
     @property
     def timeline(self) -> int:
         """The timeline that restores follow."""
-        return self.in_use or self.newest_timeline
+        return self.chosen or self.in_use or self.newest_timeline
 
     @property
     def strays(self) -> list[int]:
         """The newer timelines, such as that of a replica that was promoted by hand."""
-        own = self.timeline
+        own = self.in_use or self.newest_timeline
         return sorted(timeline for timeline in self.timelines if timeline > own)
 
     def of_primary(self, timeline: int | None) -> "Archive":
@@ -181,13 +184,14 @@ def find_path(
     if target.kind == "before" and not contains(history, target.timeline, target.lsn):
         raise ClusterError(
             f"the transaction {target.value} is not in the history of timeline {timeline}",
-            "A restore has given it up, or it is from another cluster. Run `pgha accidents` again.",
+            "A restore has given it up, or it is from another cluster. Run `pgha accidents` again,"
+            f" or add {option('timeline', target.timeline)}.",
         )
     usable = [backup for backup in backups if contains(history, backup.timeline, backup.stop_lsn)]
     usable.sort(key=lambda backup: backup.stop_time, reverse=True)
     if not usable:
         raise ClusterError(
-            f"no backup belongs to the history of timeline {timeline}, the current one",
+            f"no backup belongs to the history of timeline {timeline}",
             "Use the label of a backup as the target. It restores the state at the backup's end.",
         )
     # PostgreSQL cannot stop recovery before the end of the backup.

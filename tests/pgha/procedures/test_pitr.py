@@ -22,6 +22,7 @@ from pgha.procedures.restore.pitr import (
     timeline_history,
 )
 from pgha.procedures.restore.targets import Target, parse_target
+from pgha.procedures.restore.timelines import choose, require_certain
 from pgha.wal import SEGMENT_BYTES, format_lsn, parse_lsn, restores
 
 MIB16 = 16 << 20
@@ -291,3 +292,46 @@ def test_a_restore_follows_the_timeline_of_the_primary(primary, timeline, strays
     archive = ARCHIVE.of_primary(primary)
     path = find_path(Target("latest"), [backup("old", 1, 2, 100)], archive, 200)
     assert (path.timeline, archive.strays) == (timeline, strays)
+
+
+def test_a_chosen_timeline_leads_to_what_a_restore_has_abandoned() -> None:
+    archive = choose(ARCHIVE.of_primary(4), 3)
+    assert find_path(Target("latest"), ALL, archive, NOW) == RecoveryPath((ABANDONED,), 3)
+    assert find_path(at(2500), ALL, archive, NOW) == RecoveryPath((MIDDLE,), 3)
+    assert archive.strays == []
+
+
+def test_an_unknown_timeline_is_refused_with_a_list_of_all() -> None:
+    with pytest.raises(ClusterError, match="the archive has no timeline 5") as refusal:
+        choose(ARCHIVE, 5)
+    assert refusal.value.hint.splitlines()[1::3] == [
+        "  timeline 1: WAL up to 000000010000000000000005",
+        "  timeline 4: WAL up to 000000040000000000000014, left timeline 2 at 0/7000032"
+        " (before 2026-03-01)",
+    ]
+
+
+FORKED = Archive(frozenset(segments(1, 1, 18) | segments(2, 5, 12)), {2: HISTORIES[2]})
+
+
+def test_two_timelines_that_only_times_would_decide_between_are_both_shown() -> None:
+    with pytest.raises(ClusterError, match="which of the timelines 1 and 2") as refusal:
+        require_certain(FORKED, [OLD])
+    assert "up to 000000010000000000000012\n" in refusal.value.hint
+    assert "up to 00000002000000000000000C, left timeline 1" in refusal.value.hint
+
+
+@pytest.mark.parametrize(
+    ("archive", "backups", "timeline"),
+    [
+        pytest.param(FORKED.of_primary(1), [OLD], 1, id="a running primary"),
+        pytest.param(FORKED, [OLD, MIDDLE], 2, id="a backup of the newest timeline"),
+        pytest.param(ARCHIVE, [OLD], 4, id="the newest timeline reaches furthest"),
+        pytest.param(
+            replace(FORKED, segments=frozenset(segments(1, 1, 5))), [OLD], 2, id="a new one"
+        ),
+    ],
+)
+def test_other_evidence_decides(archive: Archive, backups: list[Backup], timeline: int) -> None:
+    require_certain(archive, backups)
+    assert archive.timeline == timeline

@@ -1,7 +1,7 @@
 arg:
   stanza: pgha
 command: |-
-  cd / && { runuser -u postgres -- pgbackrest --io-timeout=5 --log-level-console=off --output=json --stanza pgha info 2>/dev/null || echo null; } | LC_ALL=C tr '\t' ' ' | LC_ALL=C tr -cd '\n -~'
+  cd / && { runuser -u postgres -- pgbackrest --io-timeout=5 --log-level-console=off --output=json --stanza pgha info 2>/dev/null || echo null; } | LC_ALL=C tr -cd '\t\n -~'
 requires_command: pgbackrest
 output: |
   null
