@@ -24,7 +24,8 @@ UNIT_FILE, UNREACHABLE = f"{UNITS}/{UNIT}", f"{SOCKET_DIR}/pgha-bucket-unreachab
 EXPIRY_SECONDS = 150
 SHARING_HINT = (
     "Give this cluster another path in pgbackrest_bucket, or another name. For a copy of the other"
-    ' cluster, clone it. If its hosts are lost, see "All hosts are lost" in docs/bucket.md.'
+    ' cluster, clone it. If its hosts are lost, see "Restore onto empty hosts" in'
+    " docs/restore.md."
 )
 
 

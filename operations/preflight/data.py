@@ -133,8 +133,8 @@ def _refuse_empty_cluster(node: Node) -> None:
             f"no database host has data, but {repository} has backups of {cluster.stanza} (the"
             f" newest is {newest})",
             f"To restore them, first create an empty cluster with {option('bootstrap', 'empty')},"
-            ' which keeps the backups. See "Everything but the repository is lost" in'
-            " docs/restore.md. For a new cluster, choose another cluster_name.",
+            ' which keeps the backups. See "Restore onto empty hosts" in docs/restore.md.'
+            " For a new cluster, choose another cluster_name.",
         )
 
 

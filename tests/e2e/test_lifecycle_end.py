@@ -132,7 +132,7 @@ def test_the_backups_of_a_destroyed_cluster_have_its_last_commit(folder: Folder)
     oldest = bed.on("pgbackrest", "cd /data/pgbackrest && ls -d destroyed-* | head -n 1")
     move = re.sub(r"destroyed-\w+", oldest, printed("leaving", "sudo -u postgres mv"))
     bed.on("pgbackrest", move)
-    folder.run(printed("leaving", "--bootstrap empty").strip() + " --confirm pgha")
+    folder.run(printed("restore", "--new-hosts").strip() + " --confirm pgha")
     assert folder.sql("SELECT sum(id) FROM orders") == "15"
 
 

@@ -211,7 +211,7 @@ def test_a_deploy_removes_the_timers_and_keys_of_a_removed_repository(
 def test_the_cluster_is_restored_on_new_hosts_from_a_bucket_alone(
     cluster: None, options: list[str], bucket: dict[str, Any]
 ) -> None:
-    """Follow "Only an additional repository is left" in docs/restore.md."""
+    """Follow "Restore onto empty hosts" in docs/restore.md."""
     offsite = json.loads(options[1].partition("=")[2])[-1] | {"path": "/lost-site"}
     setting = ("--data", f"pgbackrest_repositories={json.dumps([offsite])}")
     bed.deploy()

@@ -94,7 +94,10 @@ def test_a_new_folder_is_a_cluster(home: Home) -> None:
     assert [name for name in names if f'"{name}"' not in text] == []
     settings = (home.path / "shop" / "group_data" / "all.py").read_text()
     assert '["10.1.0.0/16", "192.168.1.7"]' in settings
-    assert "secrets" in (home.path / "shop" / ".gitignore").read_text()
+    (suggested,) = re.findall(r"sops -d ([\w.]+)", (ROOT / "docs/settings.md").read_text())
+    ask = f"git init -q && git check-ignore secrets.yml secrets.old.yml {suggested}"
+    ignored = subprocess.check_output(["sh", "-c", ask], cwd=home.path / "shop", text=True)
+    assert ignored.split() == ["secrets.yml", "secrets.old.yml"]
     assert "has a cluster already" in home.refused("new", "shop")
 
 
