@@ -37,6 +37,10 @@ def election(member: Member) -> Found:
     }
     for tag in filter(is_excluded.get, is_excluded):
         yield Unmet("tags", TAKE_OVER, f"Patroni has the tag {tag}")
+    roles = {each["name"]: each["role"] for each in member.members}
+    if "sync_standby" in roles.values() and roles.get(member.name) == "replica":
+        problem = "synchronous_mode is not quorum, so Patroni promotes only its synchronous standby"
+        yield Unmet("mode", TAKE_OVER, problem)
     if status.get("watchdog_failed"):
         yield Unmet("watchdog", TAKE_OVER, "Patroni requires a watchdog that it cannot open")
     if time.time() - status.get("dcs_last_seen", 0) > member.gate["dynamic"]["ttl"] + 2 * SECONDS:

@@ -18,7 +18,7 @@ from chaos import steps
 from chaos.catalogue import CUT_POWER
 from operations.patroni.early_failover import UNIT
 from tests.defects import routine
-from tests.e2e.support import deadlines
+from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
 
@@ -190,6 +190,25 @@ def test_a_replica_that_was_re_created_without_its_service_counts(members) -> No
         assert orders(new_primary(primary)) == [1]
     finally:
         take(steps.shell(f"systemctl start {UNIT}"), replica)
+
+
+@pytest.mark.long
+def test_with_patronis_other_synchronous_mode_its_standby_takes_over(members) -> None:
+    primary, *replicas = members
+    change = "edit-config --force -s synchronous_mode="
+    take(steps.patronictl(f"{change}true"), primary)
+    try:
+        standby = bed.wait_until(
+            "one synchronous standby",
+            lambda: [n for n, m in bed.TARGET.members().items() if m["role"] == "sync_standby"],
+        )[0]
+        (other,) = {*replicas} - {standby}
+        bed.wait_until("its need", lambda: ("mode", "take over") in needs.unmet(other))
+        insert(1)
+        take(CUT_POWER, primary)
+        assert (new_primary(primary), orders(standby)) == (standby, [1])
+    finally:
+        take(steps.patronictl(f"{change}quorum"), replicas[0])
 
 
 @pytest.mark.long
