@@ -37,6 +37,7 @@ def test_a_canceled_script_ends_pg_rewind_and_leaves_no_mark(tmp_path, running):
     script, child = running
     assert (tmp_path / origin.REWINDING).exists()
     assert not origin.is_half_rewound(tmp_path)
+    os.kill(child, signal.SIGSTOP)
     script.terminate()
     assert script.wait(30)
     assert not (tmp_path / origin.REWINDING).exists()
