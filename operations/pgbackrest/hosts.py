@@ -153,6 +153,7 @@ def _test_script(cluster: Cluster) -> str:
     return files.render(
         "pgbackrest/pgha-test-repositories.j2",
         config=CONFIG,
+        stanza=cluster.stanza,
         names=[repository.name for repository in repositories.by_number(cluster).values()],
     )
 

@@ -55,7 +55,7 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
             server_config=SERVER_CONFIG, **values,
         )  # fmt: skip
 
-    server = render("site-server.conf", passphrase=secrets.backup_cipher)
+    server = render("site-server.conf", passphrase=secrets.passphrase(MAIN))
     desired = [File(SERVER_CONFIG, server, "postgres", "postgres", "600")]
     workers = cluster.pgbackrest.workers(node.cores)
     if node.is_postgres and cluster.other and (bucket := cluster.other.pgbackrest.bucket):

@@ -32,7 +32,7 @@ class Options(Component, prefix=""):
     )
     new_repository: Literal["yes"] | None = Field(
         None,
-        title="Create a new repository, because the old one is lost.",
+        title="Create a new repository, because the old one is lost or has a stolen passphrase.",
         description="yes, or leave it out",
     )
     restarts: Literal["later"] | None = Field(

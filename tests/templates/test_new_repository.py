@@ -13,9 +13,12 @@ OFFSITE = "repo2-type=s3\nrepo2-s3-bucket=b\nrepo2-s3-key=k\nrepo2-retention-ful
 
 @pytest.fixture
 def directory(tmp_path: Path) -> Path:
-    """The script, with a pgBackRest whose repository 2 does not answer."""
+    """The script, with a pgBackRest whose repository 2 does not answer, and 1 has a passphrase."""
     script = files.render(
-        "pgbackrest/pgha-test-repositories.j2", config=f"{tmp_path}/old", names=["main", "offsite"]
+        "pgbackrest/pgha-test-repositories.j2",
+        config=f"{tmp_path}/old",
+        stanza="pgha",
+        names=["main", "offsite"],
     )
     for name, text in {
         "test-repositories": script,
@@ -23,6 +26,7 @@ def directory(tmp_path: Path) -> Path:
         "pgbackrest": f"""#!/bin/sh
 echo "$*" >>{tmp_path}/calls
 case $* in *--repo=2*) echo 'unable to connect' >&2; exit 49 ;; esac
+case $* in *repo-get*) grep -qE '/second|pass=one' "${{1#*=}}" || exit 95 ;; esac
 """,
     }.items():
         (tmp_path / name).write_text(text)
@@ -55,6 +59,12 @@ def test_a_new_repository_that_does_not_answer_is_refused(directory: Path) -> No
 
 def test_a_new_key_counts_as_a_new_repository(directory: Path) -> None:
     assert run(directory, MAIN + OFFSITE.replace("=k", "=typo"), old=MAIN + OFFSITE).returncode == 1
+
+
+def test_a_new_passphrase_needs_a_new_path(directory: Path) -> None:
+    new = MAIN.replace("=one", "=two")
+    assert "main has another passphrase" in run(directory, new, old=MAIN).stderr
+    assert run(directory, new.replace("/backups", "/second"), old=MAIN).returncode == 0
 
 
 def test_a_known_repository_may_be_down(directory: Path) -> None:

@@ -128,13 +128,15 @@ class Writes:
 @contextmanager
 def writing(folder: Folder, address: str) -> Iterator[Writes]:
     """Write through PgBouncer until the block ends, then require every acknowledged row."""
-    password = yaml.safe_load((folder.path / "secrets.yml").read_text())["roles"]["app"]
-    login = f"host={address} port={bed.POOLED} user=app dbname=app password={password}"
-    login += f" {keepalives()}"
+    login = f"host={address} port={bed.POOLED} user=app dbname=app {keepalives()}"
     writes, is_done = Writes(), threading.Event()
 
     def query(text: str) -> list[int]:
-        with psycopg.connect(login, autocommit=True, connect_timeout=60) as session:
+        # Read each time, since the block may rotate it.
+        password = yaml.safe_load((folder.path / "secrets.yml").read_text())["roles"]["app"]
+        with psycopg.connect(
+            login, password=password, autocommit=True, connect_timeout=60
+        ) as session:
             cursor = session.execute(text.encode())
             return [row[0] for row in cursor] if cursor.description else []
 

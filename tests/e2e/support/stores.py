@@ -85,8 +85,8 @@ class Store:
         self.request("", "-X PUT -H 'x-amz-bucket-object-lock-enabled: true'")
         return "Enabled" in self.request("?versioning=")
 
-    def request(self, path: str, options: str = "", user: str = USER) -> str:
-        login = f"--aws-sigv4 aws:amz:{REGION}:s3 --user {user}:{SECRET}"
+    def request(self, path: str, options: str = "", user: str = USER, secret: str = SECRET) -> str:
+        login = f"--aws-sigv4 aws:amz:{REGION}:s3 --user {user}:{secret}"
         url = f"https://{ADDRESS}:{self.port}/{BUCKET}{path}"
         return bed.on(HOST, f"{CURL} {login} {options} '{url}'", check=False)
 
@@ -113,12 +113,20 @@ class Minio(Store):
         (policy,) = re.findall(r"(?s)```json(.*?)```", (bed.ROOT / "docs/bucket.md").read_text())
         bed.on(HOST, "cat >/etc/store/policy", stdin=policy.replace("acme-backups", BUCKET))
         self.client("admin policy create store manual /etc/store/policy")
-        self.client(f"admin user add store {LIMITED_USER} {SECRET}")
-        self.client(f"admin policy attach store manual --user {LIMITED_USER}")
+        self.add_user(LIMITED_USER, SECRET)
+
+    def add_user(self, name: str, secret: str) -> None:
+        self.client(f"admin user add store {name} {secret}")
+        self.client(f"admin policy attach store manual --user {name}")
+
+    @property
+    def program(self) -> str:
+        """The command line of MinIO's client, to which the server is `store`."""
+        alias = f"MC_HOST_store=https://{USER}:{SECRET}@{ADDRESS}:{self.port}"
+        return f"env HOME=/root NO_PROXY='*' {alias} /opt/bin/mc --insecure"
 
     def client(self, arguments: str) -> str:
-        alias = f"MC_HOST_store=https://{USER}:{SECRET}@{ADDRESS}:{self.port}"
-        return bed.on(HOST, f"NO_PROXY='*' {alias} /opt/bin/mc --insecure {arguments}")
+        return bed.on(HOST, f"{self.program} {arguments}")
 
     def _install(self) -> None:
         self._copy("bin/mc", *CONDA, self.package, "minio-client", "--prefix")
