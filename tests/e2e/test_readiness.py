@@ -55,7 +55,8 @@ def test_a_long_replay_is_named():
 def test_a_repository_whose_disk_hangs_keeps_no_process_of_the_test():
     _, (replica, _) = roles()
     info = "/data/pgbackrest/archive/pgha/archive.info"
-    hang = f"mv {info} {info}.saved; mkfifo -m 666 {info}", f"mv {info}.saved {info}"
+    # Opening the FIFO releases the processes that wait for it, such as that of the archiving.
+    hang = f"mv {info} {info}.saved; mkfifo -m 666 {info}", f"mv {info}.saved {info} 3<>{info}"
     # The services begin new tests meanwhile, but each one is over after 20 s.
     oldest = (
         "ps -eo etimes,args | awk '/[e]xec-id=pgha-readiness/ { print $1 }' | sort -n | tail -1"
