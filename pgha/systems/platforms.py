@@ -31,6 +31,7 @@ class Release:
     + postgresql: the major version in its own repositories, "" if a cluster needs PGDG's packages
     + note: why it is not tested or not supported
     + has_pgbouncer_exporter: its prometheus-pgbouncer-exporter is not another program of that name
+    + has_tzdata_legacy: older names of time zones, such as US/Eastern, are a package of their own
     """
 
     name: str
@@ -38,22 +39,25 @@ class Release:
     postgresql: str = ""
     note: str = ""
     has_pgbouncer_exporter: bool = True
+    has_tzdata_legacy: bool = False
 
 
 EL = "only emulated on Debian"
 TOO_OLD = "its etcd is too old (3.3), and its `postgresql-common` does not have PGDG's key"
 # By Debian's and Ubuntu's code name, and by the major version of Enterprise Linux.
 RELEASES = {
-    "trixie": Release("Debian 13", Support.TESTED, "17"),
-    "forky": Release("Debian 14 (forky)", Support.TESTED, "18"),
+    "trixie": Release("Debian 13", Support.TESTED, "17", has_tzdata_legacy=True),
+    "forky": Release("Debian 14 (forky)", Support.TESTED, "18", has_tzdata_legacy=True),
     "bookworm": Release(
         "Debian 12",
         Support.EXPECTED,
         note="only etcd, HAProxy, keepalived and monitoring were tested there",
         has_pgbouncer_exporter=False,
     ),
-    "resolute": Release("Ubuntu 26.04", Support.EXPECTED, "18"),
-    "noble": Release("Ubuntu 24.04", Support.EXPECTED, has_pgbouncer_exporter=False),
+    "resolute": Release("Ubuntu 26.04", Support.EXPECTED, "18", has_tzdata_legacy=True),
+    "noble": Release(
+        "Ubuntu 24.04", Support.EXPECTED, has_pgbouncer_exporter=False, has_tzdata_legacy=True
+    ),
     "8": Release("Enterprise Linux 8", Support.EXPECTED, note=EL),
     "9": Release("Enterprise Linux 9", Support.EXPECTED, note=EL),
     "10": Release("Enterprise Linux 10", Support.EXPECTED, note=EL),
@@ -159,6 +163,8 @@ class Platform:
         names += [self.exporter(name) for name in exporters if name in EXPORTERS]
         if groups & {"postgres", "pgbackrest"}:
             names += self._extension_packages(extensions)
+            # JDBC sends its time zone at each login, and PostgreSQL refuses an unknown one.
+            names += ["tzdata-legacy"] if self.system.has_tzdata_legacy else []
         return tuple(dict.fromkeys(names))
 
     def _extension_packages(self, extensions: Iterable[str]) -> list[str]:
