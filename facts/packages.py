@@ -71,7 +71,8 @@ class Transaction(NamedTuple):
 
 
 # Downloads the package lists to a temporary directory, so the host stays as it is. It may lack
-# PGDG's key, and nothing is installed from these lists.
+# PGDG's key, and nothing is installed from these lists. All calls share one cache, which some
+# images disable, and none needs the lists of source packages.
 APT_PREVIEW = """
 own=$(mktemp -d) && trap 'rm -rf "$own"' EXIT && chmod 755 "$own" && cd "$own" || exit
 cp -a /var/lib/apt/lists /etc/apt/sources.list .
@@ -79,6 +80,8 @@ cp -a /var/lib/apt/lists /etc/apt/sources.list .
     /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources ||
   printf '\\ndeb [trusted=yes] %s main\\n' "$pgdg" >>sources.list
 echo "Dir::State::Lists $own/lists; Dir::Etc::SourceList $own/sources.list; Dir::Cache $own;
+Dir::Cache::pkgcache pkgcache.bin;
+#clear Acquire::IndexTargets::deb-src;
 #clear APT::Update;" >apt.conf
 options="-c $own/apt.conf"
 apt-get $options -qq -o Acquire::Languages=none -o Acquire::Retries=0 -eany update >/dev/null &&

@@ -13,13 +13,16 @@ import time
 from base64 import b64encode
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from jinja2 import Environment, FileSystemBytecodeCache, FileSystemLoader, StrictUndefined
+from jinja2.bccache import Bucket
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
+from typing_extensions import override
 
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState, FilesAndUnits, PathState, redacted
@@ -79,6 +82,15 @@ class Batch(StringCommand):
         super().__init__(AS_OWNER + " &&\n".join(steps), _stdin="\n".join(lines) + "\n")
 
 
+class _Compiled(FileSystemBytecodeCache):
+    """Compiled templates, without any values, in a private temporary directory."""
+
+    @override
+    def dump_bytecode(self, bucket: Bucket) -> None:
+        with suppress(OSError):  # a full disk only costs time
+            super().dump_bytecode(bucket)
+
+
 @cache
 def _templates() -> Environment:
     templates = Environment(  # noqa: S701  # configuration files are not HTML
@@ -89,6 +101,8 @@ def _templates() -> Environment:
         keep_trailing_newline=True,
     )
     templates.globals["session"] = session
+    with suppress(OSError, RuntimeError):  # there is no such directory, or it is another user's
+        templates.bytecode_cache = _Compiled()
     return templates
 
 
