@@ -73,16 +73,16 @@ SELECT json_build_object(
 """
 # A database that accepts no connections is left out, also one that was dropped only in part (-2).
 _DATABASE = r"""
-SELECT EXISTS (SELECT FROM pg_database WHERE datname = '{name}'
+SELECT EXISTS (SELECT FROM pg_database WHERE datname = :'name'
                AND datallowconn AND datconnlimit <> -2) AS found \gset
 \if :found
-\connect {name}
+\connect :name
 WITH relation AS (
     SELECT c.oid, nspname, CASE relkind WHEN 'S' THEN 'SEQUENCES' ELSE 'TABLES' END AS kind,
            coalesce(relacl, acldefault(
                CASE relkind WHEN 'S' THEN 's'::"char" ELSE 'r' END, relowner)) AS acl
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND nspname = ANY ('{{{schemas}}}')
+    WHERE relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND nspname = ANY (:'schemas')
     AND NOT EXISTS (SELECT FROM pg_depend  -- extensions grant privileges on their own tables
                     WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')),
 total AS (SELECT nspname, kind, count(*) FROM relation GROUP BY nspname, kind),
@@ -102,7 +102,7 @@ granted AS (
     SELECT is_complete, json_build_array(current_database(), kind, name,
         coalesce(r.rolname, 'public'), coalesce(c.rolname, ''), privilege) AS item
     FROM entry LEFT JOIN pg_roles r ON r.oid = grantee LEFT JOIN pg_roles c ON c.oid = creator
-    WHERE name = ANY ('{{{schemas}}}'))
+    WHERE name = ANY (:'schemas'))
 SELECT json_build_object(
     'name', current_database(),
     'schemas', (SELECT json_object_agg(nspname, pg_get_userbyid(nspowner)) FROM pg_namespace
@@ -131,13 +131,14 @@ class ServerObjects(Fact[ServerState | None]):
     def command(
         self, psql: str, port: int, schemas: Mapping[str, Collection[str]]
     ) -> StringCommand:
-        script = _SERVER + "".join(
-            _DATABASE.format(name=name, schemas=",".join(sorted(names)))
-            for name, names in schemas.items()
-        )
+        # The shell repeats the query for each database, since a command has at most 128 kB.
+        pairs = (f"{name}:{','.join(sorted(names))}" for name, names in schemas.items())
         return StringCommand(
-            "cd / && if test -x", QuoteString(psql), "; then printf %s", QuoteString(script),
-            "|", reading_psql(psql, port), "2>/dev/null || echo null; else echo null; fi",
+            "cd / && if test -x", QuoteString(psql), "; then { printf %s", QuoteString(_SERVER),
+            "; for each in", *map(QuoteString, pairs), "; do",
+            r"""printf '\\set name %s\n\\set schemas {%s}\n%s' "${each%:*}" "${each#*:}" """,
+            QuoteString(_DATABASE), "; done; } |", reading_psql(psql, port),
+            "2>/dev/null || echo null; else echo null; fi",
         )  # fmt: skip
 
     @override

@@ -23,7 +23,7 @@ from pgha.settings.databases import Objects, absent, present
 from pgha.sql import SHARED, Statement
 from pgha.systems import extensions
 from pgha.tasks import option
-from pgha.text import printable
+from pgha.text import printable, some
 
 # PostgreSQL cannot copy a template that has a session, and PgBouncer keeps one after its client has
 # left. template0 has none, but lacks what the administrator has added to template1.
@@ -31,6 +31,7 @@ FREE_TEMPLATE = (
     "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'template1';"
 )
 SCRIPTS = ("CREATE EXTENSION", "ALTER EXTENSION")
+MOST_NAMES = 20
 
 changed_slots = per_run(dict[str, bool])
 """The replication slots that this run has created (True) or dropped (False)."""
@@ -99,7 +100,8 @@ def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
     # Compare with all declared objects: in a restore, `wanted` lacks the slots.
     if others := databases.undeclared(_wanted(node), state):
         advice = '(add one to manage it, or set it to {"state": "absent"} to drop it)'
-        yield f"not in the settings, and kept: {', '.join(others)} {advice}"
+        names = some(others, MOST_NAMES) if others[MOST_NAMES:] else ", ".join(others)
+        yield f"not in the settings, and kept: {names} {advice}"
 
 
 def refuse_unsafe(node: Node, secrets: Secrets) -> None:

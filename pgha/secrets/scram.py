@@ -4,6 +4,7 @@ import base64
 import hashlib
 import hmac
 import os
+from functools import cache
 
 ITERATIONS = 4096  # PostgreSQL's default (scram_iterations)
 SALT_BYTES = 16
@@ -29,6 +30,7 @@ def verifier(password: str, iterations_and_salt: str | None = None) -> str:
     return f"{head}${base64.b64encode(stored_key).decode()}:{base64.b64encode(server_key).decode()}"
 
 
+@cache  # each takes milliseconds, and a deploy compares all roles several times
 def is_verifier_of(password: str, scram: str | None, sha256: str | None) -> bool:
     """Return whether a stored verifier is that of a password.
 
