@@ -36,10 +36,12 @@ class Fact(FactBase[T]):
     """A fact whose `process` gets only the output of its own command.
 
     + program: what the command needs; without it, a host returns the default
+    + has_own_timeout: it can take long on a healthy host, so `Together` does not cut it short
     """
 
     shell_executable = MARKING_SHELL
     program: str | None = None
+    has_own_timeout = False
 
     @override
     def requires_command(self, *_: Any, **__: Any) -> str | None:

@@ -11,7 +11,8 @@ from pgha.postgres import session
 from pgha.systems.platforms import version_of
 
 T = TypeVar("T")
-UNREADABLE = "unreadable"
+END = "end"
+SECONDS = 300
 
 
 def reading_psql(psql: str, port: int) -> str:
@@ -24,23 +25,40 @@ def reading_psql(psql: str, port: int) -> str:
     return f"{session.psql(psql, port, version_of(psql), **changes)} -v ON_ERROR_STOP=1"
 
 
-class EachDatabase(Fact[list[T] | None]):
-    """The distinct JSON rows of a superuser's query, or None if a database does not answer."""
+def unless_empty(script: str) -> str:
+    """Return a script that ends early in a database without objects. Planning takes longer."""
+    return rf"""
+SELECT current_database() = 'postgres' OR EXISTS (SELECT FROM pg_depend WHERE objid >= 16384)
+    AS is_used \gset
+\if :is_used
+{script};
+\endif"""  # noqa: S608
 
+
+class EachDatabase(Fact[list[T] | None]):
+    """The distinct JSON rows of a superuser's query, or None if a database does not answer.
+
+    One psql visits all databases, since its start takes longer than most queries.
+
+    + first: a script that runs once, before them
+    + errors: where the shell sends psql's messages
+    """
+
+    has_own_timeout = True
+    first, errors = "", "2>/dev/null"
     query: str
 
     @override
     def command(self, psql: str, port: int) -> StringCommand:
         return StringCommand(
-            """cd / && sql() { printf '%s\\n' "$2" |""", reading_psql(psql, port),
-            '-d "$1" 2>/dev/null; }; names=$(sql postgres', QuoteString(session.DATABASES),
-            ') && for name in $names; do sql "$name"',
-            QuoteString(" ".join(self.query.split())),
-            "|| echo", UNREADABLE, "; done | sort -u && echo end || echo", UNREADABLE,
+            f"cd / && sql() {{ timeout --foreground {SECONDS} {reading_psql(psql, port)}; }};",
+            "{ names=$(printf %s", QuoteString(session.DATABASES), "| sql) && {",
+            *([r"printf '%s;\n'", QuoteString(self.first), ";"] if self.first else []),
+            r"for name in $names; do printf '\\connect -reuse-previous=on %s\n%s\n;\n' $name",
+            QuoteString(self.query),
+            f"; done; }} | sql && echo {END}; }} {self.errors} | LC_ALL=C sort -u",
         )  # fmt: skip
 
     @override
     def process(self, output: list[str]) -> list[T] | None:
-        if output[-1] != "end" or UNREADABLE in output:
-            return None
-        return [json.loads(line) for line in output[:-1]]
+        return [json.loads(line) for line in output if line != END] if END in output else None

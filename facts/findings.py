@@ -37,6 +37,22 @@ class MemberFindings(Fact[Report | None]):
         return Report(checks, [Finding(*each) for each in findings], is_primary)
 
 
+class StartError(Fact[str | None]):
+    """Return why PostgreSQL would not start, or "". None if no deploy has installed that trial."""
+
+    @override
+    def command(self) -> StringCommand:
+        return StringCommand(
+            f"! test -x {PROGRAM} || runuser -u postgres -- {PROGRAM} start 2>&1 || true"
+        )
+
+    @override
+    def process(self, output: list[str]) -> str | None:
+        if output[0].startswith("Usage: "):
+            return None
+        return "" if output[-1] == "starts" else output[-1]
+
+
 class ClientAddresses(Fact[dict[str, int]]):
     """Return how many connections each address has to some ports of this host."""
 

@@ -7,14 +7,14 @@ from typing import Any, TypedDict
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
+from agents.findings.memory import HostMemory
 from facts import Fact
 from facts.host import MEMORY
-from pgha.postgres.requirements import HostMemory
 from pgha.systems.logs import Cause, last_cause
 
 # The instance shares nothing with the cluster. Its memory is compared with the host's instead of
 # allocated, because the real instance is running, too.
-# `postgres -C` could not replace this instance, since it loads no libraries.
+# A new host has no data yet, and so nothing for agents/findings/trial.py to start with.
 ISOLATED = {
     "listen_addresses": "",
     "unix_socket_directories": "/tmp",  # noqa: S108  # a private one, see PrivateTmp

@@ -273,19 +273,6 @@ FROM pg_tablespace, pg_tablespace_location(oid) path WHERE path LIKE '/%'
 """
 
 
-class MissingLibraries(EachDatabase[str]):
-    """Return the libraries that are missing; on a replica, too, which has the same databases."""
-
-    # PostgreSQL itself looks for the files, since only it knows its directory.
-    query = """
-SELECT to_json(probin) FROM pg_proc, pg_config
-WHERE probin IS NOT NULL AND name = 'PKGLIBDIR' AND (pg_stat_file(
-    replace(CASE WHEN probin LIKE '%/%' THEN probin ELSE '$libdir/' || probin END,
-            '$libdir', setting)
-    || CASE WHEN probin LIKE '%.so' THEN '' ELSE '.so' END, true)).size IS NULL
-"""
-
-
 class OutdatedExtensions(EachDatabase[str]):
     """Return the extensions that ALTER EXTENSION can update to the version of their package."""
 

@@ -34,7 +34,8 @@ class Together(Fact[list[Any] | None]):
             command = StringCommand(fact.command(**arguments))
             lane = 0 if LOGS_IN.search(str(command)) else 1 + number % 2
             if seconds:
-                limit = f'[ "${{pgha_late-}}" != 124 ] || exit 124; exec timeout {seconds} sh -c'
+                timeout = "" if getattr(fact, "has_own_timeout", False) else f"timeout {seconds} "
+                limit = f'[ "${{pgha_late-}}" != 124 ] || exit 124; exec {timeout}sh -c'
                 command = StringCommand(limit, QuoteString(command))
             # An output may lack its last newline.
             end = f") || {{ pgha_late=$?; echo; echo {FAILED}; }}; echo; echo {MARK} {number};"

@@ -9,8 +9,8 @@ from typing_extensions import override
 
 from facts import Fact
 from facts.as_owner import AS_OWNER
-from facts.each_database import EachDatabase
-from facts.postgresql import Query
+from facts.each_database import EachDatabase, unless_empty
+from facts.postgresql import OutdatedExtensions, Query
 from pgha.procedures.upgrade import trial_report
 from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeState
 from pgha.procedures.upgrade.trial_report import Report
@@ -120,6 +120,15 @@ WHERE CASE CASE collprovider WHEN 'd' THEN datlocprovider ELSE collprovider END
     WHEN 'b' THEN false WHEN 'i' THEN true
     ELSE coalesce(collcollate, datcollate) NOT IN ('C', 'POSIX') END
 """
+
+
+class VersionedObjects(EachDatabase[tuple[str, str]]):
+    """Return the kind and name of outdated extensions and of `SystemCollations`, in one visit."""
+
+    query = unless_empty(f"""
+SELECT json_build_array('extension', name) FROM ({OutdatedExtensions.query}) AS outdated (name)
+UNION ALL SELECT json_build_array('index', name) FROM ({SystemCollations.query}) AS sorted (name)
+""")  # noqa: S608  # only constants
 
 
 LINKED_WAL = "has its WAL in another directory, but postgresql_wal_dir is not set"

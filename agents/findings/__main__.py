@@ -4,6 +4,7 @@ server   print the findings that need no session in each database, as JSON
 all      print all findings
 export   the service
 ready    print what this member lacks for the next failover, as JSON
+start    print why PostgreSQL would not start, or "starts"
 verify   verify all pages
 """
 
@@ -30,6 +31,10 @@ def main() -> None:
             from . import readiness
 
             print(json.dumps(readiness.test(settings)))
+        case ["start"]:
+            from . import trial
+
+            print(trial.error(settings) or "starts")
         case ["verify"]:
             from . import verification
 

@@ -7,7 +7,7 @@ from itertools import count
 from pathlib import Path
 
 from ..common import files
-from . import survey
+from . import survey, trial
 from .model import METRICS, Finding, Settings
 
 SECONDS = 20
@@ -18,13 +18,16 @@ SERIES_PER_KIND = 10
 
 def export(settings: Settings) -> None:
     """Write the metrics until this process is ended."""
-    of_databases = list[Finding]()
+    of_databases, of_start = list[Finding](), list[Finding]()
     for turn in count():
         has_databases = turn % DATABASES_EVERY == 0
         report = survey.report(settings, has_databases)
         if has_databases or not report.is_primary:
             of_databases = [each for each in report.findings if each.check in settings.database]
-        files.replace(Path(METRICS), text([*report.findings, *of_databases], time.time()))
+        if has_databases:
+            of_start = [each for each in report.findings if each.subject == trial.SUBJECT]
+        findings = [*report.findings, *of_databases, *of_start]
+        files.replace(Path(METRICS), text(findings, time.time()))
         time.sleep(SECONDS)
 
 

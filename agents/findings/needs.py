@@ -9,7 +9,7 @@ from pathlib import Path
 
 from ..common import origin, patroni
 from ..common.keys import integer
-from . import postgres
+from . import postgres, trial
 from .member import SECONDS, Member, error_of
 from .model import ARCHIVE, DEPLOY, FOLLOW, RETURN, TAKE_OVER, Unmet
 
@@ -148,11 +148,8 @@ def start(member: Member) -> Found:
         yield Unmet("start", RETURN, f"Patroni cannot read {member.expected['patroni_config']}")
     if error := error_of("systemctl", "is-enabled", "patroni"):
         yield Unmet("start", RETURN, f"Patroni would not start after a reboot: {error}")
-    if error := error_of(member.program("postgres"), "-C", "port", "-D", str(member.data)):
-        yield Unmet("start", RETURN, f"PostgreSQL would not start: {error}", "Correct that there.")
-    key = Path(member.etcd["key"]).stat()
-    if key.st_mode & (0o077 if key.st_uid else 0o037):
-        yield Unmet("start", RETURN, f"PostgreSQL would refuse the mode of {member.etcd['key']}")
+    if error := trial.error(member.settings):
+        yield Unmet("start", RETURN, f"PostgreSQL would not start: {error}", trial.REPAIR)
 
 
 def archive(member: Member) -> Found:

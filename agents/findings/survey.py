@@ -1,15 +1,18 @@
 """Run the checks of this member."""
 
+import os
 import re
 import subprocess
 import time
 from collections import Counter
 from collections.abc import Sequence
+from pathlib import Path
 
-from . import damage, journal, postgres
+from . import damage, journal, postgres, trial
 from .damage import Database
 from .model import Finding, Report, Settings
 
+FIRST_USER_OID = 16384
 # A session in a template would make CREATE DATABASE wait. An import reports its own problems.
 SERVER = """SELECT json_build_array(
     NOT pg_is_in_recovery(), extract(epoch FROM pg_postmaster_start_time()),
@@ -23,7 +26,7 @@ FROM pg_stat_database LEFT JOIN pg_database d ON d.oid = datid"""
 
 
 def report(settings: Settings, has_databases: bool) -> Report:
-    """Return the findings; with `has_databases`, also those in each database of a primary."""
+    """Return the findings. `has_databases` adds the next start, and a primary's databases."""
     try:
         is_primary, started, rows = postgres.value(settings, SERVER)
     except postgres.NoAnswer as error:
@@ -36,12 +39,24 @@ def report(settings: Settings, has_databases: bool) -> Report:
         *damage.findings(settings, databases),
         *journal.errors(journal.read(max(started, now - journal.SECONDS), now)),
     ]
+    if has_databases and all(each.kind != "invalid_file" for each in found):
+        found += trial.findings(settings)
     if has_databases and is_primary:
         checks += settings.database
         for each in databases:
-            if each.is_checked:
+            if each.is_checked and _has_tables(Path(settings.data_dir), each.oid):
                 found += postgres.findings(settings, settings.database, each.name)
     return Report(checks, found, is_primary)
+
+
+def _has_tables(data: Path, oid: str) -> bool:
+    """Return False if a database has only the files of its catalogs. A session costs far more."""
+    try:
+        folders = [data / f"base/{oid}", *data.glob(f"pg_tblspc/*/*/{oid}")]
+        names = [name for folder in folders for name in os.listdir(folder)]  # noqa: PTH208
+    except OSError:
+        return True
+    return any(name.isdecimal() and int(name) >= FIRST_USER_OID for name in names)
 
 
 def _refusal(error: str) -> list[Finding]:

@@ -2,15 +2,19 @@
 
 from collections.abc import Mapping, Sequence
 
-from facts.postgresql import MissingLibraries, OutdatedExtensions, ParameterValues, Values
-from facts.upgrades import SystemCollations
+from facts.host_needs import UNKNOWN
+from facts.postgresql import ParameterValues, Values
+from facts.upgrades import VersionedObjects
 from operations.checks.result import NOTHING, CheckResult, result
+from operations.findings import host_needs
 from operations.patroni.tablespaces import directories, missing
-from operations.util.reading import read
+from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
 from pgha.secrets import Secrets
 from pgha.settings.parameters import SAFE_VALUES, is_safe
 from pgha.text import some
+
+UNDEFINED_FILE = "58P01"
 
 
 def collect_parameters(node: Node, _: Secrets) -> object:
@@ -51,8 +55,19 @@ def parameters(cluster: Cluster, members: Mapping[str, Values]) -> CheckResult |
 
 def collect_extensions(node: Node, _: Secrets) -> object:
     """Return the missing libraries and outdated extensions; NOTHING from a member that is down."""
-    files = read(MissingLibraries, **node.server)
-    return NOTHING if files is None else (files, read(OutdatedExtensions, **node.server) or [])
+    lacks = host_needs.lacks(node, node.name)
+    files = {e.name for e in lacks if (e.kind, e.sqlstate) == ("library", UNDEFINED_FILE)}
+    if not files and any(each.kind == UNKNOWN for each in lacks):
+        return NOTHING
+    return sorted(files), _versioned(node, "extension") or []
+
+
+def _versioned(node: Node, kind: str) -> list[str] | None:
+    """Return the first answer of a member. All have the same catalogs, so one reads them."""
+    for member in reversed(node.cluster.promotable_members):  # the first one runs most checks
+        if (rows := read_if_up(VersionedObjects, member.name, **node.server)) is not None:
+            return [name for each, name in rows if each == kind]
+    return None
 
 
 def extensions(
@@ -85,8 +100,8 @@ def extensions(
 
 
 def collect_collations(node: Node, _: Secrets) -> object:
-    """Return this member's release, and what depends on it; NOTHING from a member that is down."""
-    relations = read(SystemCollations, **node.server)
+    """Return this member's release, and what depends on it; NOTHING if all members are down."""
+    relations = _versioned(node, "index")
     return NOTHING if relations is None else (node.platform.system.name, relations)
 
 

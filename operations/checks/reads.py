@@ -5,18 +5,14 @@ from facts.etcd import EtcdHealth
 from facts.firewall import CloudInit
 from facts.gate import GateState
 from facts.host import FreeSpace
+from facts.host_needs import HostLacks
 from facts.pgbackrest import PgbackrestInfo, ScheduledCheckResults
-from facts.postgresql import (
-    MissingLibraries,
-    OutdatedExtensions,
-    ParameterValues,
-    TablespaceDirectories,
-)
+from facts.postgresql import ParameterValues, TablespaceDirectories
 from facts.services import OutdatedServices
 from facts.tls import TrustedCertificates
 from facts.together import Request
 from facts.unfinished import OpenImports, Unfinished
-from facts.upgrades import SystemCollations
+from facts.upgrades import VersionedObjects
 from operations import packages, run
 from operations.checks import hosts, pools
 from operations.monitoring.own_metrics import written_directories
@@ -25,14 +21,7 @@ from operations.tls import certificates
 from pgha.cluster import Node
 from pgha.settings.parameters import SAFE_VALUES
 
-QUERIES = (
-    GateState,
-    TablespaceDirectories,
-    MissingLibraries,
-    OutdatedExtensions,
-    SystemCollations,
-    WalQueue,
-)
+QUERIES = (GateState, TablespaceDirectories, WalQueue)
 
 
 def of_the_checks(node: Node) -> list[Request]:
@@ -55,7 +44,10 @@ def of_the_checks(node: Node) -> list[Request]:
             *((fact, {**node.server}) for fact in QUERIES),
             (ParameterValues, {**node.server, "names": [*SAFE_VALUES]}),
             (OpenImports, {"cluster": cluster.general.name, "port": cluster.postgresql.port}),
+            (HostLacks, {**node.server}),
         ]
+    if node.host == cluster.promotable_members[-1]:
+        requests.append((VersionedObjects, {**node.server}))
     if node.is_haproxy:
         requests += [pools.request(node), pools.MESSAGES]
     if node.takes_backups:

@@ -11,6 +11,7 @@ from agents.findings.needs import NETWORK
 from facts.readiness import FailedLogins, UnmetNeeds
 from facts.together import Request
 from operations import run
+from operations.findings import host_needs
 from operations.util import connection
 from operations.util.reading import read_if_up
 from operations.util.wait import within
@@ -76,10 +77,13 @@ def _test(
     }
     others = [each for each in cluster.hosts if each.name in run.active_hosts()]
     logins = [gevent.spawn(_log_in, node, each, tested, is_new) for each in others]
+    lacking = host_needs.unmet(node, members) if is_new else {}
     results = {name: result for name, each in own.items() if (result := each.get()) is not None}
     needs = {name: [*result.unmet] for name, result in results.items()}
     for name, unmet in (pair for each in logins for pair in each.get().items()):
         needs.setdefault(name, []).append(unmet)
+    for name, lacks in lacking.items():
+        needs.setdefault(name, []).extend(lacks)
     return needs, max((result.age for result in results.values()), default=0)
 
 

@@ -11,6 +11,7 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api.exceptions import ConnectError
 
+from agents.findings.memory import shortage
 from facts.parameters import TemporaryInstance, start_script
 from facts.postgresql import ExistingNeeds
 from operations import operation, run
@@ -22,7 +23,7 @@ from pgha.deploy.record import Record
 from pgha.errors import ClusterError
 from pgha.postgres import access, member_config, patroni_config
 from pgha.postgres.patroni_config import dynamic_configuration, new_parameters
-from pgha.postgres.requirements import require_for_data, require_memory
+from pgha.postgres.requirements import require_for_data
 from pgha.systems import extensions
 from pgha.tls import CA_FILE, ServiceIdentity
 
@@ -117,7 +118,8 @@ def require_start(
             "Correct postgresql_access_rules or postgresql_ldap.",
         )
     huge_pages = str(parameters.get("huge_pages", "try"))
-    require_memory(name, start["host"], start["memory_mib"], start["huge_pages"], huge_pages)
+    if found := shortage(name, start["host"], start["memory_mib"], start["huge_pages"], huge_pages):
+        raise ClusterError(*found)
     return True
 
 

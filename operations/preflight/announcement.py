@@ -8,7 +8,7 @@ from pyinfra.api.exceptions import ConnectError
 
 from facts.patroni import PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
-from facts.postgresql import AdmittedLogins, RestartParameters
+from facts.postgresql import AdmittedLogins, ParameterValues, RestartParameters
 from operations import packages, run
 from operations.etcd import peers
 from operations.packages import side_effects
@@ -30,8 +30,10 @@ from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, p
 from pgha.inventory import zones
 from pgha.postgres import logins
 from pgha.secrets import replaced_passwords
+from pgha.settings.parameters import ON, for_log_files
 from pgha.settings.types import Effect
 from pgha.systems import versions
+from pgha.tasks import command
 from pgha.text import listed, printable, some
 
 LOCKS_OUT = "locks out these clients of HAProxy, which only rules with networks have admitted"
@@ -81,6 +83,7 @@ def announce(node: Node) -> None:
     if any(cost.endswith(SWITCHOVER) for cost in groups):
         lines += unlogged.warnings(node, running.primary)
     risks = (*zones.risks(node.cluster), *logins.warnings(node.cluster), *_untested(node))
+    risks += (*_unused_log_files(node, running),)
     lines += [f"Warning: {risk}" for risk in (*risks, *restore_test.warnings(node))]
     system = node.platform.system
     systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
@@ -107,6 +110,23 @@ def _untested(node: Node) -> list[str]:
         text for each in installed + planned for text in versions.untested(node.platform, each)
     )
     return [f"{sentence}. {versions.UNTESTED_HINT}" for sentence in dict.fromkeys(newer)]
+
+
+def _unused_log_files(node: Node, running: Running) -> list[str]:
+    """Return a warning if the settings describe log files that PostgreSQL does not write."""
+    settings, name = node.cluster.postgresql.parameters, "logging_collector"
+    if not (unused := for_log_files(settings)):
+        return []
+    collector = settings.get(name)
+    if collector is None and running.primary:  # older clusters on Enterprise Linux have it on
+        values = read_if_up(ParameterValues, running.primary, **node.server, names=[name])
+        collector = values and values["server"].get(name)
+    if str(collector).lower() in ON:
+        return []
+    return [
+        f"{listed(unused)} {'have' if unused[1:] else 'has'} no effect, since {name} is off."
+        f" PostgreSQL logs to the journal of each member: see `{command('logs')} HOST`."
+    ]
 
 
 def _ask(groups: Iterable[str], roles: list[str]) -> None:

@@ -14,7 +14,6 @@ from agents.common.keys import SWITCHOVER
 from agents.site_guard.protocol import Site
 from facts.etcd import EtcdValue
 from facts.patroni import PatroniConfig
-from facts.postgresql import MissingLibraries
 from operations import Commands, haproxy, operation, pools, postgresql, preflight, run
 from operations.findings import readiness
 from operations.patroni import failover_slots
@@ -122,7 +121,6 @@ def prepare(node: Node, candidate: str | None) -> Commands:
         LOOK_HINT,
         look=lambda: look_at_members(node.cluster),
     )
-    _require_libraries(node, candidate)
     # What is on disk now need not be written during the switchover, while clients wait.
     problem = literal(f"could not complete a checkpoint within {CHECKPOINT_SECONDS} s")
     hint = literal(f"Try again. If it hangs, run `{command('switchover', force='yes')}`.")
@@ -237,21 +235,6 @@ def _is_pending(cluster: Cluster) -> bool:
     key, endpoints = cluster.key_prefix + SWITCHOVER, cluster.etcd_endpoints
     values = (read_if_up(EtcdValue, on, fresh=True, endpoints=endpoints, key=key) for on in names)
     return next((bool(value) for value in values if value is not None), True)
-
-
-def _require_libraries(node: Node, candidate: str | None) -> None:
-    """Refuse a new primary (ClusterError) that lacks a library of an extension."""
-    if not state.is_executing:
-        return
-    _, new = _plan(node, candidate)
-    if new.name != node.name:
-        return
-    if missing := read(MissingLibraries, **node.server):
-        raise ClusterError(
-            f"{node.name} does not have {', '.join(missing)}, which an extension needs",
-            "Install the same packages of extensions on every member: list them in"
-            " postgresql_packages, and deploy.",
-        )
 
 
 def _follows(cluster: Cluster) -> bool:

@@ -7,6 +7,7 @@ import click
 from facts.patroni import PatroniStatus
 from facts.pgbouncer import Checkpoint
 from operations import pools, preflight, sessions
+from operations.patroni import additions, next_start
 from operations.util.failures import AGAIN, ProgramError
 from operations.util.reading import read
 from operations.util.screen import confirm, step, warn
@@ -33,11 +34,13 @@ def restart(cluster: Cluster, name: str) -> None:
                 f"cannot restart {name}, because {other.name} is {other.state}",
                 "Repair that member first: see `pgha check`.",
             )
-    if any(member.name == name and member.is_leader for member in members):
+    member = next(each for each in members if each.name == name)
+    if member.state in RUNNING:
+        next_start.require(name)
+    if member.is_leader:
         confirm(f"{name} is the primary: writes wait, and sessions without a pool end")
     else:
         _check_replica(cluster, name)
-    member = next(each for each in members if each.name == name)
     if member.is_leader:
         read(Checkpoint, name, fresh=True, **node.server)
     away = pools.away_from(node, member, members) if member.is_healthy else nullcontext()
@@ -59,6 +62,8 @@ def reinit(cluster: Cluster, name: str) -> None:
             "Move the primary first: pgha switchover.",
         )
     _check_replica(cluster, name)
+    if warning := additions.loss(cluster, name, primary):
+        warn(warning)
     words = ["patronictl", "reinit", cluster.general.name, name, "--force", "--wait"]
     with step(f"re-create {name}"):
         status, output = sessions.output_of(primary, words)

@@ -1,56 +1,10 @@
-"""What PostgreSQL's parameters need from a host, and what its data needs from them.
-
-PostgreSQL would not start otherwise. Each function raises ClusterError.
-"""
+"""What PostgreSQL's data needs from its parameters. It would not start otherwise."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Any, NotRequired, TypedDict
 
 from pgha.errors import ClusterError
 from pgha.systems.extensions import PRELOAD, split
-
-
-@dataclass(frozen=True)
-class HostMemory:
-    """A host's memory.
-
-    + commit_limit_mib: how much the kernel allows processes to allocate; None for no limit
-      (vm.overcommit_memory)
-    + huge_pages: number of reserved huge pages (vm.nr_hugepages)
-    """
-
-    total_mib: int
-    commit_limit_mib: int | None
-    huge_pages: int
-
-
-def require_memory(
-    host: str, memory: HostMemory, needed_mib: int, needed_pages: int, huge_pages: str
-) -> None:
-    """Require that PostgreSQL can allocate its shared memory on a host.
-
-    + needed_mib, needed_pages: shared_memory_size and shared_memory_size_in_huge_pages
-    + huge_pages: the parameter of this name
-    """
-    if huge_pages != "off" and needed_pages <= memory.huge_pages:
-        return
-    if huge_pages == "on":
-        raise ClusterError(
-            f"PostgreSQL needs {needed_pages} huge pages, but {host} has {memory.huge_pages}",
-            f"Set vm.nr_hugepages to {needed_pages} or more there, or huge_pages to try.",
-        )
-    # Sessions, etcd and the kernel need memory, too.
-    available = memory.total_mib * 9 // 10
-    if memory.commit_limit_mib is not None:
-        available = min(available, memory.commit_limit_mib)
-    if needed_mib > available:
-        raise ClusterError(
-            f"PostgreSQL needs {needed_mib} MiB of shared memory, but {host} has {available} MiB"
-            " for it",
-            "Lower shared_buffers in postgresql_parameters. A quarter of the memory is a good"
-            " start.",
-        )
 
 
 class DataNeeds(TypedDict):

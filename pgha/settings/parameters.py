@@ -38,6 +38,12 @@ COMMON = {
     "shared_preload_libraries", "statement_timeout", "synchronous_commit", "wal_level", "work_mem",
 }  # fmt: skip
 
+# Only the logging collector writes files.
+LOG_FILES = {
+    "log_directory", "log_file_mode", "log_filename", "log_rotation_age", "log_rotation_size",
+    "log_truncate_on_rotation",
+}  # fmt: skip
+
 ON, OFF = ("on", "true", "yes", "1"), ("off", "false", "no", "0")
 # With any other value, commits can be lost, or damage goes unnoticed and reaches all replicas.
 SAFE_VALUES: Mapping[str, tuple[str, ...]] = {
@@ -72,6 +78,13 @@ def is_safe(name: str, value: object, durability: str) -> bool:
     if name == "synchronous_commit" and durability == "async":
         return True
     return name not in SAFE_VALUES or str(value).lower() in SAFE_VALUES[name]
+
+
+def for_log_files(parameters: Mapping[str, Any]) -> list[str]:
+    """Return the parameters that have an effect only with logging_collector."""
+    destination = str(parameters.get("log_destination", "")).lower()
+    formats = [f"log_destination = {each}" for each in ("csvlog", "jsonlog") if each in destination]
+    return [*sorted(LOG_FILES & parameters.keys()), *formats]
 
 
 def needed_senders(members: int) -> int:

@@ -124,7 +124,7 @@ def test_a_member_without_a_library_is_reported_and_not_promoted(
         assert f"{replica} does not have" in str(results["extensions"])
         run = bed.pyinfra("day2/switchover.py", "-y", "--data", f"candidate={replica}")
         assert run.code == 1
-        assert f"{replica} does not have $libdir/vector, which an extension needs" in run.stderr
+        assert "needs the library $libdir/vector" in run.stderr
         assert bed.primary() != replica
     finally:
         bed.on(replica, f"mv {vector}.away {vector}")

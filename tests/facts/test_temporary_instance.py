@@ -4,9 +4,9 @@ import shlex
 
 import pytest
 
+from agents.findings.memory import HostMemory
 from facts.parameters import TemporaryInstance, start_script
 from facts.services import LastError
-from pgha.postgres.requirements import HostMemory
 from pgha.systems.logs import Cause
 
 

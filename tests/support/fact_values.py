@@ -58,6 +58,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
+from agents.findings.memory import HostMemory
 from agents.site_guard.lag import Lag
 from agents.site_guard.protocol import Member, Site
 from facts.bucket import Claim
@@ -77,7 +78,6 @@ from pgha.cluster import Cluster
 from pgha.databases.server_state import DatabaseState, RoleState, ServerState
 from pgha.deploy.footprint import Footprint
 from pgha.postgres.patroni_config import APPLIED, dynamic_configuration
-from pgha.postgres.requirements import HostMemory
 from pgha.procedures.restore.pitr import Archive, Backup
 from pgha.procedures.upgrade import trial_report
 from pgha.procedures.upgrade.major import MajorPlan, UpgradeState

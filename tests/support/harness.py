@@ -156,6 +156,8 @@ class FakeHost:
             "OtherFirewall": "",
             **dict.fromkeys(("PoolAction", "PoolerRows", "Checkpoint")),
             "UnmetNeeds": Tested([]),
+            "HostLacks": [],
+            "StartError": "",
             "FailedLogins": {},
         }
         # Read only while an operation waits.

@@ -53,10 +53,16 @@ class Server:
 
 
 @contextmanager
-def running_server(options: str = "") -> Iterator[Server]:
+def temporary_home() -> Iterator[Path]:
     with tempfile.TemporaryDirectory() as home:
         shutil.chown(home, "postgres")
-        server = Server(Path(home))
+        yield Path(home)
+
+
+@contextmanager
+def running_server(options: str = "") -> Iterator[Server]:
+    with temporary_home() as home:
+        server = Server(home)
         server.run("initdb", "-D", server.data, "-A", "trust", "--no-sync", "--no-locale", "-EUTF8")
         server.start(options)
         try:

@@ -22,6 +22,7 @@ from pyinfra.connectors.fake import FakeConnector
 from agents.site_guard import protocol
 from agents.site_guard.lag import Lag
 from facts import readiness
+from facts.additions import Additions
 from facts.bucket import Claim
 from facts.environment import HostEnvironment
 from facts.files import ComponentState, UnitState
@@ -93,6 +94,8 @@ class Simulation:
     leaving: list[str] = field(default_factory=list)
     imports: list[str] = field(default_factory=list)
     unlogged: list[str] = field(default_factory=list)
+    unstartable: list[str] = field(default_factory=list)
+    added: dict[str, list[str]] = field(default_factory=dict)
     cas: int = 1
     backup_looks: int = 0
     is_paused: bool = False
@@ -284,8 +287,13 @@ class Simulation:
     def OutdatedExtensions(self, _: str, **__: Any) -> list[str]:
         return []
 
-    def MissingLibraries(self, _: str, **__: Any) -> list[str]:
-        return []
+    HostLacks = VersionedObjects = OutdatedExtensions
+
+    def DataAdditions(self, host: str, **__: Any) -> Additions:
+        return Additions(self.added.get(host, []), [], [])
+
+    def StartError(self, host: str) -> str:
+        return "a file is wrong" if host in self.unstartable else ""
 
     def UpgradableServer(self, _: str, **__: Any) -> dict[str, Any]:
         return {"system": "7", "parameters": [], "planner": [], "idle_slots": [], "prepared": 0}

@@ -7,6 +7,7 @@ from facts.host import HostIdentity
 from facts.services import OutdatedServices
 from operations import packages, preflight, run
 from operations.packages import updates
+from operations.patroni import next_start
 from operations.postgresql import unlogged
 from operations.procedures.upgrade.readiness import require_ready
 from operations.util import connection
@@ -112,6 +113,8 @@ def _with_virtual_ip(cluster: Cluster) -> list[str]:
 
 
 def _announce(node: Node, primary: str, lines: Sequence[str], steps: Sequence[HostStep]) -> None:
+    stopped = {step.host for step in steps if step.stops("patroni")} - run.absent
+    next_start.require(*(m.name for m in node.cluster.postgres_members if m.name in stopped))
     costs = ["One host at a time, this run", *minor.costs(node.cluster, steps)]
     if any(step.host == primary and step.stops("patroni") for step in steps):
         costs += unlogged.warnings(node, primary)

@@ -4,8 +4,9 @@ from typing import Any
 
 import pytest
 
+from agents.findings.memory import HostMemory, shortage
 from pgha.errors import ClusterError
-from pgha.postgres.requirements import DataNeeds, HostMemory, require_for_data, require_memory
+from pgha.postgres.requirements import DataNeeds, require_for_data
 from tests.support.refusals import in_form
 
 HOST = HostMemory(total_mib=1000, commit_limit_mib=None, huge_pages=100)
@@ -24,7 +25,7 @@ NO_OVERCOMMIT = HostMemory(total_mib=1000, commit_limit_mib=500, huge_pages=100)
     ],
 )
 def test_memory_suffices(memory: HostMemory, mib: int, pages: int, huge_pages: str) -> None:
-    require_memory("node1", memory, mib, pages, huge_pages)
+    assert shortage("node1", memory, mib, pages, huge_pages) is None
 
 
 @pytest.mark.parametrize(
@@ -39,9 +40,9 @@ def test_memory_suffices(memory: HostMemory, mib: int, pages: int, huge_pages: s
 def test_memory_does_not_suffice(
     memory: HostMemory, mib: int, pages: int, huge_pages: str, problem: str
 ) -> None:
-    with pytest.raises(ClusterError) as caught:
-        require_memory("node1", memory, mib, pages, huge_pages)
-    assert problem in in_form(caught.value).problem
+    found = shortage("node1", memory, mib, pages, huge_pages)
+    assert found
+    assert problem in in_form(ClusterError(*found)).problem
 
 
 NEEDS = DataNeeds(slots=12, logical=["cdc"], prepared=3)

@@ -1,0 +1,55 @@
+"""What works on the primary's host, and would not on that of another member."""
+
+from collections.abc import Mapping, Sequence
+
+import gevent
+
+from agents.findings.model import TAKE_OVER, Unmet
+from facts.host_needs import UNKNOWN, HostLacks, Lack
+from operations.util.reading import read_if_up
+from pgha.cluster import Node
+from pgha.safety import PatroniMember, promotable
+
+PACKAGE = "Add its package to postgresql_packages, and deploy."
+REPAIRS = {
+    "library": PACKAGE,
+    "module": PACKAGE,
+    "control file": PACKAGE,
+    "locale": "Install that locale there, then restart the member with `pgha restart`.",
+    "time zone": "Run `pgha deploy`. If that lasts, reinstall tzdata there.",
+    UNKNOWN: "Open each database there, and look at `pgha logs`.",
+}
+COPY = "Copy it there from the primary, for the user postgres."
+
+
+def lacks(node: Node, member: str) -> list[Lack]:
+    found = read_if_up(HostLacks, member, **node.server)
+    return [Lack("", "", UNKNOWN, "", "", "no answer")] if found is None else found
+
+
+def unmet(node: Node, members: Sequence[PatroniMember]) -> dict[str, list[Unmet]]:
+    """Let all healthy members try the list at the same time."""
+    names = [member.name for member in promotable(members) if member.is_healthy]
+    tries = {name: gevent.spawn(lacks, node, name) for name in names}
+    primary = next((member.name for member in members if member.is_leader), "")
+    return compare({name: each.get() for name, each in tries.items()}, primary)
+
+
+def compare(found: Mapping[str, Sequence[Lack]], primary: str) -> dict[str, list[Unmet]]:
+    """Leave out what fails on the primary, too: no failover would make it worse."""
+    shared = {each for each in found.get(primary, ()) if each.kind != UNKNOWN}
+    return {
+        name: [_unmet(each) for each in own if each not in shared]
+        for name, own in found.items()
+        if {*own} - shared
+    }
+
+
+def _unmet(lack: Lack) -> Unmet:
+    place = f" in {lack.database}" if lack.database else ""
+    problem = f"{lack.object}{place} needs the {lack.kind} {lack.name}"
+    if lack.kind == UNKNOWN:
+        problem = "it could not try what all databases need"
+    # The parameter in the error about a locale is only the one that has tried it.
+    cause = "" if lack.kind in ("locale", "time zone") else f": {lack.error}"
+    return Unmet("host", TAKE_OVER, problem + cause, REPAIRS.get(lack.kind, COPY))

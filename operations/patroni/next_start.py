@@ -1,0 +1,20 @@
+"""Stop PostgreSQL only if it would start again. agents/findings/trial.py finds that out."""
+
+from agents.findings.trial import REPAIR
+from facts.findings import StartError
+from operations.util.reading import read_if_up
+from operations.util.screen import tell
+from pgha.errors import ClusterError
+from pgha.tasks import command
+from pgha.text import printable
+
+
+def require(*members: str) -> None:
+    """Raise ClusterError if PostgreSQL would not start on one of these running members."""
+    for name in members:
+        error = read_if_up(StartError, name, fresh=True)
+        if error is None:
+            tell(f"Warning: {name} cannot try whether it would start. Run `{command('deploy')}`.")
+        elif error:
+            problem = f"cannot stop PostgreSQL on {name}, which would not start again"
+            raise ClusterError(f"{problem}: {printable(error)}", REPAIR)

@@ -1,0 +1,99 @@
+"""The trial of a start has the same verdict as a real start of PostgreSQL."""
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.support.clusters import ROOT
+from tests.support.local_postgres import needs_postgres, running_server
+
+pytestmark = [pytest.mark.slow, needs_postgres]
+AUTO, BASE, HBA = "postgresql.auto.conf", "base.conf", "pg_hba.conf"
+# The modules are imported as root, since postgres may be unable to read them.
+TRIAL = """
+import os, pwd, sys
+from agents.findings import model, trial
+user = pwd.getpwnam("postgres"); os.setgid(user.pw_gid); os.setuid(user.pw_uid)
+print(trial.error(model.Settings(sys.argv[1], "", 0, "", 0, {}, {}, {})))
+"""
+# The file, a new line in it, and a part of the reason; "" if PostgreSQL starts.
+EDITS = [
+    (AUTO, "", ""),
+    (AUTO, "work_mem = much", 'invalid value for parameter "work_mem"'),
+    (BASE, "wrok_mem = 1MB", 'unrecognized configuration parameter "wrok_mem" in file "{}/base'),
+    (BASE, "work_mem = '1", 'syntax error in file "{}/base.conf" line 2'),
+    (BASE, "include 'gone.conf'", "gone.conf"),
+    (BASE, "timezone = 'Mars/Olympus'", "Mars/Olympus"),
+    (BASE, "lc_messages = 'xx_XX'", "xx_XX"),
+    (BASE, "lc_time = 'xx_XX'", "xx_XX"),
+    (AUTO, """shared_preload_libraries = '"$libdir/gone", auto_explain'""", "$libdir/gone"),
+    (AUTO, "shared_preload_libraries = 'pg_stat_statements, pg_prewarm'", ""),
+    (AUTO, "session_preload_libraries = 'gone'", 'could not access file "gone"'),
+    (AUTO, "session_preload_libraries = 'auto_explain'", ""),
+    (AUTO, "ssl = on", "server.crt"),
+    (AUTO, "shared_buffers = 7TB", "MiB of shared memory"),
+    (AUTO, "huge_pages = on\nshared_buffers = 7TB", "huge pages"),
+    (AUTO, "superuser_reserved_connections = 500", "must be less than"),
+    (AUTO, "min_wal_size = 2MB", "must be at least twice"),
+    (AUTO, "unix_socket_group = 'gone'", "could not create any Unix-domain sockets"),
+    (AUTO, "logging_collector = on", ""),
+    (AUTO, "logging_collector = on\nlog_directory = '/gone/log'", "/gone/log"),
+    (AUTO, "log_destination = syslog\nlog_min_messages = panic", ""),
+    (AUTO, "dynamic_shared_memory_type = mmap", ""),
+    (AUTO, "wal_level = minimal", ""),  # the command line wins
+    (BASE, "data_directory = '{}'", ""),
+    (HBA, "host all all nowhere/99 trust", "nowhere/99"),
+]
+
+
+@pytest.fixture(scope="module")
+def server():
+    with running_server() as server:
+        (server.data / BASE).write_text("\n")
+        lines = (
+            f"include '{BASE}'\nwal_level = 'replica'\nunix_socket_directories = '{server.home}'"
+        )
+        (server.data / "postgresql.conf").write_text(f"{lines}\n")
+        assert really_starts(server)
+        yield server
+
+
+def trial(server) -> str:
+    command = [sys.executable, "-c", TRIAL, server.data]
+    return subprocess.check_output(command, cwd=ROOT, text=True).strip()
+
+
+def really_starts(server):
+    if (server.data / "postmaster.pid").exists():
+        server.run("pg_ctl", "stop", "-D", server.data)
+    try:
+        server.start("--wal_level=replica")
+        return server.sql("SELECT 1") == "1"
+    except AssertionError:
+        return False
+
+
+@pytest.mark.parametrize(("name", "line", "reason"), EDITS, ids=[line for _, line, _ in EDITS])
+def test_the_trial_agrees_with_a_restart(server, name, line, reason):
+    file, log = server.data / name, server.home / "log"
+    before, logged = file.read_text(), log.read_text()
+    file.write_text(f"{before}{line.format(server.data)}\n")
+    try:
+        found = trial(server)
+        assert log.read_text() == logged
+        assert server.sql("SELECT 1") == "1"
+        if line != "shared_buffers = 7TB":  # some kernels would try to provide them
+            assert really_starts(server) == (not reason)
+    finally:
+        file.write_text(before)
+        assert really_starts(server)
+    assert reason.format(server.data) in found if reason else found == ""
+
+
+def test_a_data_directory_that_others_can_read_is_refused(server):
+    server.data.chmod(0o755)
+    try:
+        assert f'data directory "{server.data}" has invalid permissions' in trial(server)
+    finally:
+        server.data.chmod(0o700)
