@@ -8,14 +8,19 @@ from dataclasses import dataclass, field
 from importlib.metadata import version
 from statistics import median
 
+from tests.bench import large
 from tests.bench.plots import Bar, chart
 
 NOT_IN_SEARCH = "---\nsearch:\n  exclude: true\n---\n\n"
 STATUS, CHECK = "`pgha status`", "`pgha check`"
 UNCHANGED, FIRST = "A deploy with nothing to do", "A first deploy"
-# As shares of the release's figures. Four clusters are compared with one.
-GOALS, IDLE_GOAL, SEVERAL_GOAL = {STATUS: 0.55, CHECK: 0.45, UNCHANGED: 0.65, FIRST: 0.75}, 0.6, 2
-WHY = "../contributors/decisions.md#what-holds-the-speed"
+QUICK = (STATUS, CHECK, UNCHANGED)
+SMALL, LARGE = "3 hosts", "large"
+INSTEAD = {
+    STATUS: "`patronictl list` over ssh",
+    UNCHANGED: "`pyinfra … exec -- true`",
+    FIRST: "Installing the packages alone",
+}
 Parts = Mapping[str, float]
 
 
@@ -35,53 +40,65 @@ class Run:
 
 @dataclass
 class Figures:
-    """The measurements of one version.
+    """The measurements of one cluster.
 
-    + runs: by the keys of GOALS
-    + idle: by program, percent of one core on all hosts together
+    + runs: by command
+    + idle: by program, percent of one core on the primary's host
     """
 
     runs: defaultdict[str, list[Run]] = field(default_factory=lambda: defaultdict(list))
-    idle: list[Parts] = field(default_factory=list)
+    idle: Parts = field(default_factory=dict)
 
     def seconds(self, what: str) -> float:
         return median(run.seconds for run in self.runs[what])
 
 
-def page(release: str, old: Figures, new: Figures, several: Mapping[int, Sequence[float]]) -> str:
+def page(
+    clusters: Mapping[str, Figures],
+    instead: Mapping[str, Sequence[float]],
+    several: Mapping[int, Sequence[float]],
+) -> str:
     """Return docs/figures/deploys.md.
 
+    + instead: the seconds of each entry of INSTEAD
     + several: by the number of clusters, the seconds of their status
     """
-    goals = [_goal(what, old.seconds(what), new.seconds(what), GOALS[what]) for what in GOALS]
-    before, now = (median(sum(parts.values()) for parts in each.idle) for each in (old, new))
-    goals.append(_goal("An idle cluster, of one core", before, now, IDLE_GOAL, "%"))
-    four = _goal(STATUS, median(several[1]), median(several[4]), SEVERAL_GOAL)
+    small, all_figures = clusters[SMALL], clusters.values()
+    others = [
+        (what, f"{small.seconds(what):.1f} s", other, f"{median(instead[what]):.1f} s")
+        for what, other in INSTEAD.items()
+    ]
+    sizes = [(what, *_compared([f.seconds(what) for f in all_figures], "s")) for what in QUICK]
+    idle = [sum(figures.idle.values()) for figures in all_figures]
+    sizes.append(("An idle primary, of one core", *_compared(idle, "%")))
+    four = (STATUS, *_compared([median(several[1]), median(several[4])], "s"))
     sections = [
         _heading(),
-        section("Goals", ["", release, "now", "ratio", "goal", ""], goals),
-        section("Small clusters", ["", "one", "four", "ratio", "goal", ""], [four]),
+        section("What you could run instead", ["", "pgha", "instead", "that takes"], others),
+        section("Larger clusters", ["", *clusters], sizes),
+        section("Several clusters of one host", ["", "one", "four"], [four]),
     ]
-    for what in GOALS:
-        rows = _largest(*([run.steps for run in each.runs[what]] for each in (old, new)))
-        sent = (median(max(run.sent.values()) for run in each.runs[what]) for each in (old, new))
+    for what in (*QUICK, FIRST):
+        runs = {name: each.runs[what] for name, each in clusters.items() if each.runs[what]}
+        rows = _largest(*([run.steps for run in each] for each in runs.values()))
+        sent = (median(max(run.sent.values()) for run in each) for each in runs.values())
         rows.append(("Number of commands, on the host with most", *(f"{n:.0f}" for n in sent)))
-        sections.append(section(what, ["seconds", release, "now"], rows))
-    idle = _largest(old.idle, new.idle)
-    sections.append(section("An idle cluster", ["% of one core", release, "now"], idle))
+        sections.append(section(what, ["seconds", *runs], rows))
+    programs = _largest(*([figures.idle] for figures in all_figures))
+    sections.append(section("An idle primary", ["% of one core", *clusters], programs))
     return "\n".join(sections)
 
 
-def _goal(what: str, before: float, now: float, goal: float, unit: str = "s") -> Sequence[str]:
-    verdict = "met" if now / before <= goal else f"[missed]({WHY})"
-    figures = f"{before:.1f} {unit}", f"{now:.1f} {unit}", f"{now / before:.2f}"
-    return what, *figures, str(goal), verdict
+def _compared(values: Sequence[float], unit: str) -> list[str]:
+    """Return figures, each with its ratio to the first one."""
+    first, *others = values
+    return [f"{first:.1f} {unit}", *(f"{n:.1f} {unit} ({n / first:.1f} times)" for n in others)]
 
 
-def _largest(*versions: Sequence[Parts]) -> list[Sequence[str]]:
+def _largest(*clusters: Sequence[Parts]) -> list[Sequence[str]]:
     """Return a row of medians for each part with 2 % of the whole, and one for the rest."""
-    names = dict.fromkeys(name for runs in versions for parts in runs for name in parts)
-    medians = [{n: median(parts.get(n, 0) for parts in runs) for n in names} for runs in versions]
+    names = dict.fromkeys(name for runs in clusters for parts in runs for name in parts)
+    medians = [{n: median(parts.get(n, 0) for parts in runs) for n in names} for runs in clusters]
     large = [n for n in names if any(each[n] >= 0.02 * sum(each.values()) for each in medians)]
     large.sort(key=lambda name: -medians[-1][name])
     rest = (sum(each[name] for name in names if name not in large) for each in medians)
@@ -89,11 +106,11 @@ def _largest(*versions: Sequence[Parts]) -> list[Sequence[str]]:
     return [*rows, ("All others", *(f"{value:.1f}" for value in rest))]
 
 
-def plot(release: str, old: Figures, new: Figures) -> str:
+def plot(clusters: Mapping[str, Figures]) -> str:
     bars = [
         Bar(f"{what.strip('`')}: {name}", figures.seconds(what))
-        for what in (STATUS, CHECK, UNCHANGED)
-        for name, figures in {release: old, "now": new}.items()
+        for what in QUICK
+        for name, figures in clusters.items()
     ]
     return chart("How long each command takes: seconds", bars)
 
@@ -106,10 +123,11 @@ def _heading() -> str:
 Measured by `make bench` with {os.cpu_count()} cores, {memory:.0f} GiB of memory, Linux {linux},
 Python {python} and pyinfra {version("pyinfra")}.
 
-The six hosts are containers without monitoring, which share these cores with the control machine.
+The hosts are containers, which share these cores with the control machine.
 pgha reaches them over SSH as an unprivileged user with sudo. All figures are medians from one run.
+The large cluster has {large.DESCRIPTION}.
 
-![Seconds of each command, in both versions](deploys.svg)
+![Seconds of each command, in each cluster](deploys.svg)
 """
 
 

@@ -4,7 +4,6 @@ import sys
 from collections import Counter
 from collections.abc import Callable
 from io import StringIO
-from pathlib import Path
 from typing import Any
 from unittest.mock import MagicMock
 
@@ -65,7 +64,7 @@ def test_a_deploy_with_nothing_to_do_must_not_change_a_host(monkeypatch):
     run = Run(1, "This deploy changed\n  Configure etcd  node1", {}, {})
     monkeypatch.setattr(deploy, "pgha", lambda *_: run)
     with pytest.raises(BenchError, match="changed a host"):
-        deploy.deploy_unchanged(Path())
+        deploy.deploy_unchanged("inventory.py")
 
 
 def test_error_shows_the_last_lines_of_the_command(capsys: pytest.CaptureFixture[str]) -> None:
@@ -88,15 +87,17 @@ def test_periods_that_overlap_are_counted_once() -> None:
     assert counting.total([(5.0, 6.0), (0.0, 2.0), (1.0, 3.0), (1.5, 2.5)]) == 4.0
 
 
-def test_the_page_compares_medians_with_the_goals_and_lists_the_large_steps():
-    old, new = Figures(idle=[{"etcd": 10}]), Figures(idle=[{"etcd": 5, "haproxy": 2}])
-    for what in tables.GOALS:
-        old.runs[what] = [Run(10, "", {"node1": 9}, {"Connect": 9.9, "Tiny": 0.1})]
-        new.runs[what] = [Run(n, "", {"node1": 2, "node2": 3}, {"Connect": n}) for n in (4, 5, 99)]
-    page = tables.page("v1", old, new, {1: [1.0], 4: [1.5]})
-    assert "| `pgha status` | 10.0 s | 5.0 s | 0.50 | 0.55 | met |" in page
-    assert "| `pgha check` | 10.0 s | 5.0 s | 0.50 | 0.45 | [missed](" in page
-    assert "| 10.0 % | 7.0 % | 0.70 | 0.6 | [missed](" in page
-    assert "| 1.0 s | 1.5 s | 1.50 | 2 | met |" in page
-    assert "| Connect | 9.9 | 5.0 |\n| All others | 0.1 | 0.0 |" in page
+def test_the_page_compares_medians_and_lists_the_large_steps():
+    small, large = Figures(idle={"etcd": 4}), Figures(idle={"etcd": 5, "postgres": 1})
+    for what in tables.QUICK:
+        small.runs[what] = [Run(10, "", {"node1": 9}, {"Connect": 9.9, "Tiny": 0.1})]
+        large.runs[what] = [Run(n, "", {"a": 2, "b": 3}, {"Connect": n}) for n in (4, 25, 99)]
+    small.runs[tables.FIRST] = small.runs[tables.STATUS]
+    instead = dict.fromkeys(tables.INSTEAD, (2.0,))
+    page = tables.page({tables.SMALL: small, tables.LARGE: large}, instead, {1: [1.0], 4: [1.5]})
+    assert "| `pgha status` | 10.0 s | `patronictl list` over ssh | 2.0 s |" in page
+    assert "| `pgha check` | 10.0 s | 25.0 s (2.5 times) |" in page
+    assert "| 4.0 % | 6.0 % (1.5 times) |" in page
+    assert "| 1.0 s | 1.5 s (1.5 times) |" in page
+    assert "| Connect | 9.9 | 25.0 |\n| All others | 0.1 | 0.0 |" in page
     assert "on the host with most | 9 | 3 |" in page
