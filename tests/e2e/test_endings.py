@@ -29,6 +29,8 @@ def replica() -> str:
 def test_a_member_that_cannot_start_shows_the_reason_of_postgresql() -> None:
     name = replica()
     with broken(name, f"echo 'work_mem = much' >>{CONFIG}", f"sed -i /much/d {CONFIG}"):
+        # pgha itself would not stop it.
+        pgha("patronictl", "restart", "pgha", name, "--force")
         last = ending("restart", name, "-y")
     assert 'invalid value for parameter "work_mem": "much"' in last
     assert f"{bed.primary()} primary" in last

@@ -16,7 +16,8 @@ LOCALE = "cp -r /usr/lib/locale/C.utf8 /usr/lib/locale/sv_SE.utf8", "rm -r /usr/
 def test_a_switchover_avoids_a_member_without_the_locale_of_a_database():
     primary, (lacking, complete) = roles()
     with broken(primary, *LOCALE), broken(complete, *LOCALE):
-        bed.sql(primary, "CREATE DATABASE swedish TEMPLATE template0 LOCALE 'sv_SE.utf8'")
+        options = "TEMPLATE template0 LOCALE_PROVIDER libc LOCALE 'sv_SE.utf8'"
+        bed.sql(primary, f"CREATE DATABASE swedish {options}")
         try:
             problem = f"{lacking} could not take over (host): database swedish needs the locale sv"
             assert problem in checks.described()["failover"]
