@@ -45,6 +45,7 @@ UNIT = "etcd.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/pgha.conf"
 # A first start takes as long as the slowest disk needs; a restart takes two seconds.
 HEALTHY_SECONDS = 120.0
+BARE = EtcdLocal(has_data=False, formed=False)
 LOOK_HINT = "Look at `journalctl -u etcd` there, and at the firewall between the members."
 
 
@@ -249,6 +250,10 @@ def _start_mode(
     """Return how this member starts, and the disks that were read for that decision."""
     local = {node.name: paths.local(current)}
     members = None
+    if local[node.name] == BARE and _are_bare(node, paths):
+        # No cluster can answer, so a query would only wait for its timeout.
+        local = {member.name: BARE for member in node.cluster.etcd_members}
+        return etcd_start(node.name, local, None), local
     if not local[node.name].has_data:
         members = read(EtcdMembers, fresh=True, endpoints=node.cluster.etcd_endpoints)
         if members is None:
@@ -261,6 +266,15 @@ def _start_mode(
                 if local[name].formed and not members:
                     members = read(EtcdMembers, on=name, endpoints=node.cluster.etcd_endpoints)
     return etcd_start(node.name, local, members), local
+
+
+def _are_bare(node: Node, paths: _Paths) -> bool:
+    """Return whether it is certain that no other member has data, or has ever had any."""
+    others = (member for member in node.cluster.etcd_members if member != node.host)
+    try:
+        return all(_read_local(member, paths) == BARE for member in others)
+    except (ConnectError, ClusterError):
+        return False
 
 
 def _read_local(member: Host, paths: _Paths) -> EtcdLocal:
