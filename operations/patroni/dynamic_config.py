@@ -20,7 +20,7 @@ from facts.services import LastError
 from facts.together import Request
 from operations import Commands, operation, pools, run
 from operations.findings import readiness
-from operations.patroni import failover_slots
+from operations.patroni import failover_slots, next_start
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT, UNIT, wait_for_member
 from operations.util.errors import refuse_or_skip
 from operations.util.reading import read, read_if_up
@@ -179,6 +179,7 @@ def stopping(
     if not state.is_executing:  # the plan of a preview lists the restarts
         yield command
         return
+    next_start.require(member.name)
     say(progress)
     if member.is_leader:
         read_if_up(Checkpoint, member.name, fresh=True, **node.server)

@@ -20,6 +20,7 @@ from chaos.catalogue import FAULTS
 from chaos.fault import Fault
 from chaos.target import PowerAction, Target, TargetError
 from operations import operation, run
+from operations.patroni import next_start
 from operations.tls import company
 from operations.util.errors import report_errors
 from operations.util.screen import say
@@ -106,6 +107,7 @@ def run_drill(node: Node, secrets: Secrets, faults: Sequence[Fault]) -> None:
     if not state.is_executing:
         host.noop("drills do nothing while pyinfra prepares operations")
         return
+    next_start.require(*(member.name for member in node.cluster.promotable_members))
     path = Path(f"drill-{node.cluster.general.name}-{time.strftime('%Y%m%d-%H%M%S')}")
     try:
         trials = _run_trials(node.cluster, secrets, faults, path)

@@ -1,5 +1,6 @@
 """The order of each script's steps, on a simulated cluster whose primary is node2."""
 
+import json
 import re
 from collections.abc import Callable
 from itertools import groupby
@@ -94,6 +95,57 @@ def test_unlogged_tables_are_named_before_they_lose_their_rows(
     run = script(path, state, *["--dry"] * ("remove" not in path), **options)
     assert run.code == 0, run.stderr[-2000:]
     assert ("lose their rows: public.cache in app" in run.output) == loses
+
+
+@pytest.mark.parametrize(
+    ("path", "options", "name"),
+    [
+        ("day2/reboot.py", {"reboot_host": "@fake/node2"}, "node2"),
+        ("day2/reboot.py", {"reboot_host": "@fake/node3"}, "node3"),
+        ("day2/upgrade.py", {}, "node3"),
+        ("day2/upgrade_major.py", {"major": "19"}, "node3"),
+    ],
+)
+def test_a_member_that_would_not_start_is_not_stopped(
+    script: Script, path: str, options: dict[str, str], name: str
+) -> None:
+    run = script(path, {"unstartable": [name], "updates": ["patroni"]}, "--dry", **options)
+    assert run.code == 1
+    assert f"{name}, which would not start again: a file is wrong" in run.output
+
+
+@pytest.mark.parametrize(
+    ("path", "state", "options", "name"),
+    [
+        ("day2/restore.py", {}, {"target": "latest"}, "node3"),
+        ("day2/upgrade_major.py", {}, {"major": "19"}, "node1"),
+        ("day2/upgrade_keep.py", UPGRADED, {}, "node3"),
+        ("day2/upgrade_undo.py", UPGRADED, {}, "node1"),
+    ],
+)
+def test_additions_are_named_before_a_data_directory_is_replaced(
+    script: Script, path: str, state: dict[str, object], options: dict[str, str], name: str
+) -> None:
+    run = script(path, {**state, "added": {name: ["notes.txt"]}}, "--dry", **options)
+    assert run.code == 0, run.stderr[-2000:]
+    assert f"{name} may lose what was added to /data/pgdata: notes.txt." in run.output
+
+
+@pytest.mark.parametrize(
+    ("parameters", "warning"),
+    [
+        ({"Log_Directory": "/l", "log_filename": "f"}, "log_directory and log_filename have no"),
+        ({"log_destination": "stderr,CSVLOG"}, "log_destination = csvlog has no effect"),
+        ({"log_directory": "/l", "logging_collector": True}, ""),
+    ],
+)
+def test_the_plan_names_parameters_of_log_files_without_effect(
+    script: Script, parameters: dict[str, object], warning: str
+) -> None:
+    run = script("deploy.py", None, "--dry", postgresql_parameters=json.dumps(parameters))
+    assert run.code == 0, run.stderr[-2000:]
+    assert warning in run.output
+    assert ("PostgreSQL logs to the journal" in run.output) == bool(warning)
 
 
 def test_the_status_names_the_way_back_of_an_upgrade(script: Script) -> None:

@@ -12,6 +12,7 @@ from facts.patroni import PatroniStatus
 from facts.restorable import Restorable, RestorableBackups
 from facts.restore import RestoreState
 from operations import preflight, run
+from operations.patroni import additions
 from operations.pgbackrest import claim
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.restore.plan import (
@@ -97,6 +98,7 @@ def confirm_plan(
         _refuse_without_quorum(node.cluster)
         notes = (f"{c.problem}; {NOTES[c.state]}" for c in found.conditions if c.state in NOTES)
         summary += fields(("note", note) for note in notes)
+        summary += additions.warnings(node.cluster, hosts, found.primary)
     require_confirmation(node.cluster.general.name, ["", *summary])
     return plan
 

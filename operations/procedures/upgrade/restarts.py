@@ -5,7 +5,8 @@ from pyinfra.api import StringCommand
 
 from facts.files import FilesAndUnits
 from facts.services import OutdatedServices
-from operations import Commands, operation, pgbouncer
+from operations import Commands, operation, pgbouncer, run
+from operations.patroni import next_start
 from operations.procedures.upgrade.readiness import read_members
 from operations.util import files
 from operations.util.errors import readable
@@ -31,7 +32,7 @@ def restart(node: Node, step: HostStep) -> Commands:
     if not services:
         host.noop("no service runs replaced files")
     if "patroni" in services:
-        _refuse_primary(node)
+        _require_stoppable(node)
     for service in services:
         yield StringCommand(_command(node, service))
 
@@ -49,7 +50,7 @@ def _command(node: Node, service: str) -> str:
 def reboot(node: Node) -> Commands:
     """Reboot this host, and wait until it has started its services."""
     if node.is_postgres:
-        _refuse_primary(node)
+        _require_stoppable(node)
     # A timer, so that this command ends before its connection does.
     yield StringCommand(
         f"touch {REBOOTING} && systemd-run --quiet --collect --on-active=1"
@@ -68,9 +69,13 @@ def reboot(node: Node) -> Commands:
     )  # fmt: skip
 
 
-def _refuse_primary(node: Node) -> None:
-    """Refuse to stop this member unless another one is known to be the primary."""
-    if not state.is_executing or node.cluster.promotable_members == (node.host,):
+def _require_stoppable(node: Node) -> None:
+    """Require that this member starts with its new packages, and that another is the primary."""
+    if not state.is_executing:
+        return
+    if node.name not in run.absent:
+        next_start.require(node.name)
+    if node.cluster.promotable_members == (node.host,):
         return
     primary = leader(read_members(node.cluster))
     if primary is None or primary.name == node.name:

@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 
 from facts.upgrades import LINKED_WAL, ChangedRows, UpgradableServer
 from operations import packages, preflight, record, run
+from operations.patroni import additions, next_start
 from operations.postgresql import unlogged
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.upgrade import readiness
@@ -114,6 +115,7 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
                 f"cannot upgrade: {cluster.postgresql.data_dir} on {name} {progress.obstacle}",
                 'See "Limits" in docs/upgrades.md.',
             )
+    next_start.require(*(member.name for member in cluster.postgres_members))
     system = _require_upgradable(node, primary)
     report = trial.require_passed(node, new)
     began = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC"
@@ -130,6 +132,8 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
         ("undo", undo if plan.keeper else "only from a backup"),
     ]
     lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]
+    replaced = [member.name for member in cluster.postgres_members if member.name != plan.keeper]
+    lines += additions.warnings(cluster, replaced, primary, keeps_altered=True)
     lines.append(f"Warning: {session.warning('pg_upgrade')}.")
     require_confirmation(cluster.general.name, lines)
     return plan
@@ -181,7 +185,9 @@ def plan_keep(node: Node) -> MajorPlan:
             f"cannot keep the upgrade: no primary runs PostgreSQL {plan.new}",
             f"Run {command('check')} to see why.",
         )
-    run.echo(f"\n{plan.keeper} loses its data of PostgreSQL {plan.old}, and becomes a replica.\n")
+    lines = [f"{plan.keeper} loses its data of PostgreSQL {plan.old}, and becomes a replica."]
+    lines += additions.warnings(node.cluster, [plan.keeper], "")
+    run.echo("\n".join(["", *lines, ""]))
     if not run.is_preview():
         confirm("After that, only backups have the old version")
     return plan
@@ -207,7 +213,9 @@ def plan_undo(node: Node) -> MajorPlan:
     title = f"Return of {node.cluster.general.name} to PostgreSQL {plan.old}"
     rows = _undo_rows(node, plan, members)
     rows += [("without", f"{name}: if it returns, run this again") for name in absent(node)]
-    require_confirmation(node.cluster.general.name, ["", title, *fields(rows)])
+    upgraded = [name for name, progress in members.items() if progress.version == plan.new]
+    lost = additions.warnings(node.cluster, upgraded, plan.primary)
+    require_confirmation(node.cluster.general.name, ["", title, *fields(rows), *lost])
     return plan
 
 
