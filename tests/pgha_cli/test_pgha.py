@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from pgha.inventory import user_files
+from pgha.inventory import editing, user_files
 from pgha.secrets import store
 from pgha_cli import new
 from tests.support.clusters import ROOT, SECRETS
@@ -117,7 +117,16 @@ def test_enter_accepts_no_address_of_the_examples(tmp_path: Path) -> None:
     assert re.findall(r'", {"ssh_hostname": "(.*?)"', inventory.read_text()) == [
         f"10.1.0.{number}" for number in range(1, 5)
     ]
-    assert "_nodes[2]" in inventory.read_text().partition("haproxy = ")[2]
+    assert "\nhaproxy = _nodes " in inventory.read_text()
+
+
+@pytest.mark.parametrize("proxies", ["1 2 3", "3 2 1", "2 3", "3 9", "8 9"])
+@pytest.mark.parametrize("number", [1, 2, 3])
+def test_the_line_of_a_host_can_be_deleted(tmp_path: Path, proxies: str, number: int) -> None:
+    given = {"database": "1 2 3", "haproxy": proxies, "backup": "4"}
+    addresses = {key: re.sub(r"\d", r"10.1.0.\g<0>", text) for key, text in given.items()}
+    inventory, *_ = new.create(tmp_path / "shop", addresses, asks=False)
+    assert editing.without_hosts(inventory, [f"shop-node{number}"])
 
 
 def test_a_single_database_host_runs_everything(home: Home) -> None:
