@@ -146,12 +146,12 @@ def page(records: Sequence[Record]) -> str:
 def plot(records: Sequence[Record]) -> str:
     """Return a chart of the faults that stop writes: median, and maximum in brackets."""
     bars = [
-        Bar(kind, median(values), max(values))
+        Bar(kind, median(values), max(values) if values[1:] else None)
         for kind in ROWS
         if kind not in LASTING and (values := _values(shown(records, kind))) and max(values) >= 1
     ]
     bars.sort(key=lambda bar: bar.value)
-    return chart("How long each fault stops writes: median (and maximum), in seconds", bars)
+    return chart("Seconds without a write: one trial, or the median (and maximum) of several", bars)
 
 
 HEAD = ["trials", "p50", "p95", "max", "unacknowledged writes"]
