@@ -138,7 +138,7 @@ pgbouncer_lifetime_seconds = 60
 # The repository host keeps backups and WAL in this directory.
 pgbackrest_repository_path = "/data/pgbackrest"
 # Backups and WAL go to this bucket instead, so the group pgbackrest can be empty. See "Create a
-# cluster with a bucket" in docs/bucket.md.
+# cluster with a bucket" in docs/bucket.md. Another bucket or path needs --new-repository.
 pgbackrest_bucket = None
 # You can restore to any time within these days. The next backup deletes what is older.
 pgbackrest_retention_days = 14

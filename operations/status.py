@@ -269,7 +269,7 @@ def what_is_missing(cluster: Cluster) -> list[str]:
     ]
     if member.is_repository and not (cluster.pgbackrest.repositories or cluster.pgbackrest.bucket):
         rows.append(("no backup elsewhere", f"if {member.name} is lost, so are all backups"))
-    hint = '  See "Start with one host" in docs/growing.md.'
+    hint = '  See "Start with one host" in docs/hosts.md.'
     return ["", "This cluster is not highly available", *table(rows), hint]
 
 

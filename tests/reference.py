@@ -34,7 +34,6 @@ before they change anything. A command can have further conditions, such as a he
 {rows}
 *Restore*, *major upgrade*, *adoption* and *removal* are procedures that have begun and are not finished. *Paused* refers to Patroni, and
 *no quorum* to etcd. *Old replica* is the member that keeps the old version after a [major upgrade](upgrades.md#3-keep-it-or-undo-it). `plan` has the rules of `deploy`.
-`remove` needs only the hosts that stay, so it can [remove a lost one](hosts.md#remove-a-lost-host).
 
 A command that continues an unfinished procedure needs no primary. One that undoes it also
 runs beside other unfinished ones.
@@ -105,6 +104,7 @@ def tasks_page() -> str:
     rows: dict[str, list[str]] = {}
     for task in TASKS.values():
         needs = "all" if {*task.needs} == {*HOST_GROUPS} else ", ".join(task.needs)
+        needs += " that stay" if task.name == "remove" else ""
         refused = [name for state, name in zip(State, STATES, strict=True) if task.obstacles(state)]
         cells = f"{needs or 'any'} | {', '.join(refused) or 'none'} | {BACKUP[task.backup]}"
         rows.setdefault(cells, []).append(f"`{task.name}`")

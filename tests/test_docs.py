@@ -66,11 +66,13 @@ def test_each_alert_links_to_an_entry() -> None:
 
 def test_each_row_of_who_can_reach_what_names_tests_that_exist() -> None:
     section = (ROOT / "docs/security.md").read_text().partition("## Who can reach what")[2]
-    rows = re.findall(r"^\| .+ \| (.*) \|$", section.partition("\n## ")[0], re.MULTILINE)[1:]
+    rows = re.findall(r"^\| (.+?) \|", section.partition("\n## ")[0], re.MULTILINE)[1:]
+    by_row = tomllib.loads((ROOT / "tests/security.toml").read_text())
     sources = "".join(path.read_text() for path in (ROOT / "tests").rglob("test_*.py"))
-    tests = {f"`{name}`" for name in re.findall(r"^def (test_\w+)", sources, re.MULTILINE)}
+    tests = set(re.findall(r"^def (test_\w+)", sources, re.MULTILINE))
     assert len(rows) > 10
-    assert {name for row in rows for name in row.split("<br>")} - tests == set()
+    assert [row for row in rows if not by_row.get(row)] == []
+    assert {name for names in by_row.values() for name in names} - tests == set()
 
 
 def test_the_site_lists_every_page() -> None:

@@ -1,4 +1,8 @@
-"""Try what this member needs in the next failover. docs/readiness.md has the source of each."""
+"""Try what this member needs in the next failover. docs/readiness.md lists the needs.
+
+They follow Patroni's steps: `is_healthiest_node`, `follow` and `recover` in its ha.py, its
+rewind.py, and libpq_source.c of pg_rewind.
+"""
 
 import os
 import shlex

@@ -81,7 +81,7 @@ def hosts(
 
     Each host must allow `sudo`, run a supported system, and have the address in the inventory.
     Do: Try `ssh` to the host as the deploying user. If it is lost, see "Replace a host, keeping its
-    name and address" in docs/hosts.md.
+    name" in docs/hosts.md.
 
     + unfit: problem and hint for each host that answers but cannot be checked
     """

@@ -144,7 +144,7 @@ def company_certificate(_: Cluster, hosts: Mapping[str, Sequence[str]]) -> Check
     """PostgreSQL and PgBouncer present the certificate in `tls_certificate_file`.
 
     It warns 30 days before a certificate of the chain expires.
-    Do: See "Your company's certificate" in docs/layout.md.
+    Do: See "Your company's certificate" in docs/secrets.md.
     """
     try:
         chain = company.chain() if hosts else None

@@ -13,7 +13,9 @@ IS_INSTALLED = PROJECT.parent.name == "pgha_cli"
 # Front matter, and comments for the programs that write parts of a page.
 HIDDEN = re.compile(r"\A---\n.*?\n---\n+|(?<=\n)<!--.*?-->\n+| <!--.*?-->", re.DOTALL)
 # Where sections of a page are now. Deployed alerts and users' runbooks still name the old page.
-MOVED = {"databases": "cdc", "growing": "hosts", "leaving": "hosts", "maintenance": "hosts"}
+MOVED = {"databases": "cdc", "layout": "secrets", "leaving": "hosts", "maintenance": "hosts"}
+MERGED = {"growing": "hosts"}
+RENAMED = {"replaceahostkeepingitsnameandaddress": "replaceahostkeepingitsname"}
 
 
 @cache
@@ -38,7 +40,8 @@ def text(page: str, heading: str = "") -> str:
     """
     name, _, anchor = page.partition("#")
     link, wanted = Path(name.lower()), heading or anchor
-    path = pages().get(f"{link.parent.name}/{link.stem}") or pages().get(link.stem)
+    stem = MERGED.get(link.stem, link.stem)
+    path = pages().get(f"{link.parent.name}/{link.stem}") or pages().get(stem)
     if path is None:
         similar = get_close_matches(link.stem, pages(), n=1)
         hint = f"Did you mean {similar[0]}?" if similar else "`pgha docs` lists the pages."
@@ -63,4 +66,5 @@ def title(page: str) -> str:
 
 
 def _letters(heading: str) -> str:
-    return re.sub(r"\W", "", heading.lower())
+    letters = re.sub(r"\W", "", heading.lower())
+    return RENAMED.get(letters, letters)

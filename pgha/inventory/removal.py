@@ -51,7 +51,7 @@ def _require_groups(
     if repositories and not before[0].data.get("pgbackrest_bucket"):
         raise ClusterError(
             f"cannot remove {min(repositories)}: it is the repository host",
-            'See "Replace a host, keeping its name and address" in docs/hosts.md, or'
+            'See "Replace a host, keeping its name" in docs/hosts.md, or'
             ' "Move from a repository host" in docs/bucket.md.'
             f" To remove the whole cluster, run {command('destroy')}.",
         )

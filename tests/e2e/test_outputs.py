@@ -2,7 +2,7 @@
 
 import os
 import re
-import time
+from dataclasses import replace
 from datetime import datetime, timedelta
 
 import pytest
@@ -11,6 +11,8 @@ from tests.e2e.support import deadlines, moving, outputs, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import ACCIDENT, adapted, printed
 from tests.e2e.support.folder import Folder
+from tests.testbed import containers
+from tests.testbed.hosts import known_hosts
 
 pytestmark = pytest.mark.long
 
@@ -28,12 +30,12 @@ class Reader(Folder):
 
     def follow(self, page, text, answer="", status=0):
         """Run a command of a page; `answer` is the option that answers its question."""
-        command, began = printed(page, text).strip(), time.monotonic()
+        command = printed(page, text).strip()
         for example, actual in self.examples.items():
             command = command.replace(example, actual)
         done = self.shell(adapted(f"{command} {answer}"))
         assert done.returncode == status, done.stdout
-        self.shown.append((page, text, done.stdout, time.monotonic() - began))
+        self.shown.append((page, text, done.stdout))
         return done.stdout
 
     def wait_ready(self):
@@ -56,8 +58,8 @@ def reader(tmp_path_factory):
     yield reader
     names = {own: example for example, own in reader.examples.items() if example != ACCIDENT}
     names |= {f"{reader.path}/state": "~/.local/state", str(reader.path): "~/shop"}
-    for page, text, output, seconds in reader.shown if os.environ.get("PGHA_WRITE") else ():
-        outputs.write(page, text, outputs.as_example(output, reader.shift, names), seconds)
+    for page, text, output in reader.shown if os.environ.get("PGHA_WRITE") else ():
+        outputs.write(page, text, outputs.as_example(output, reader.shift, names))
 
 
 def test_the_quick_start_ends_with_a_table_that_is_back(reader):
@@ -70,8 +72,10 @@ def test_the_quick_start_ends_with_a_table_that_is_back(reader):
 def test_look_and_change(reader):
     reader.wait_ready()
     assert "Leader" in reader.follow("monitoring", "pgha status")
+    bed.on("haproxy", "echo '# by hand' >>/etc/haproxy/haproxy.cfg")
+    reader.run("pgha patronictl edit-config --force -s retry_timeout=4")
+    assert "Configure HAProxy" in reader.follow("maintenance", "pgha drift", status=3)
     reader.run("echo 'postgresql_parameters |= {\"max_connections\": 300}' >>group_data/all.py")
-    assert "node1" in reader.follow("maintenance", "pgha drift", status=3)
     assert "max_connections" in reader.follow("maintenance", "pgha deploy", "-y")
     assert reader.sql("SHOW max_connections") == "300"
     with (reader.path / "group_data/all.py").open("a") as settings:
@@ -80,6 +84,22 @@ def test_look_and_change(reader):
     old = reader.run("pgha password app | md5sum")
     reader.follow("secrets", "passwords app")
     assert reader.run("pgha password app | md5sum") != old
+
+
+def test_a_colleague_gets_a_key(reader):
+    reader.run("ssh-keygen -qt ed25519 -N '' -f colleague")
+    reader.follow("automation", "colleague.pub")
+    login = f"ssh -i colleague -o IdentitiesOnly=yes -o UserKnownHostsFile={known_hosts(bed.NAME)}"
+    assert "root" in reader.run(f"{login} deploy@{bed.HOSTS['haproxy'].address} sudo id -un")
+
+
+def test_find_what_fills_a_disk(reader):
+    reader.sql("CREATE TABLE large AS SELECT generate_series(1, 9000000)")
+    sizes = bed.on(reader.primary(), printed("troubleshooting", "sudo du"))
+    assert re.search(r"^3\d\dM\t/data/pgdata/base$", sizes, re.MULTILINE)
+    assert re.search(r"-\n large +\| 3\d\d MB", reader.follow("troubleshooting", "pg_ls_tmpdir"))
+    assert "node" in reader.follow("troubleshooting", "pg_stat_archiver")
+    reader.sql("DROP TABLE large")
 
 
 def test_backups(reader):
@@ -157,6 +177,23 @@ def test_upgrade_and_reboot(reader):
     bed.on("node3", "cd /usr/lib/*-linux-gnu && cp libssl.so.3 new && mv new libssl.so.3")
     assert "node3" in reader.follow("upgrades", "pgha upgrade --preview")
     reader.follow("upgrades", "pgha reboot node3", "-y")
+
+
+def test_replace_a_host_by_one_with_another_address(reader):
+    reader.wait_ready()
+    old = bed.HOSTS["node2"]
+    new = replace(old, address=adapted("192.0.2.22"))
+    image = bed.docker("inspect", "--format={{.Image}}", old.container).strip()
+    bed.docker("rm", "--force", "--volumes", old.container)
+    containers.ensure_running(bed.NAME, [new], lambda _: image)
+    containers.ensure_reachable(
+        bed.NAME, [bed.HOSTS[n] if n != old.name else new for n in bed.HOSTS]
+    )
+    reader.inventory.write_text(reader.inventory.read_text().replace(old.address, new.address))
+    reader.run(printed("hosts", "--replaced-hosts").splitlines()[-1] + " -y")
+    reader.wait_ready()
+    assert new.address in bed.on("node1", f"{bed.ETCDCTL} member list")
+    assert "checks passed" in reader.run("pgha check")
 
 
 def test_remove_a_host_and_destroy_the_cluster(reader):

@@ -16,6 +16,8 @@ class WithJdbc {
         login.put("sslmode", "verify-full");
         login.put("sslrootcert", "/srv/drivers/ca.crt");
         String port = ":" + System.getenv("DB_PORT");
+        login.put("loginTimeout", "45");
+        login.put("socketTimeout", "120");
         String hosts = System.getenv("DB_HOST").replace(",", port + ",") + port;
         if (hosts.contains(",")) login.put("targetServerType", "primary");
         connection = DriverManager.getConnection(

@@ -12,7 +12,7 @@ async def connect() -> None:
     global connection
     connection = await asyncpg.connect(
         host=HOST.split(","), port=PORT, database=NAME, user="app", password=PASSWORD,
-        ssl=ssl.create_default_context(cafile=CA_FILE),
+        ssl=ssl.create_default_context(cafile=CA_FILE), timeout=45, command_timeout=120,
         target_session_attrs=SITES.get("target_session_attrs"),
     )  # fmt: skip
 

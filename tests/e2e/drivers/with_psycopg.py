@@ -8,7 +8,8 @@ def connect() -> None:
     global connection
     connection = psycopg.connect(
         host=HOST, port=PORT, dbname=NAME, user="app", password=PASSWORD,
-        sslmode="verify-full", sslrootcert=CA_FILE, autocommit=True, **SITES,
+        sslmode="verify-full", sslrootcert=CA_FILE, autocommit=True,
+        keepalives_idle=10, keepalives_interval=5, tcp_user_timeout=30000, **SITES,
     )  # fmt: skip
 
 

@@ -2,10 +2,10 @@
 
 import os
 import re
-import time
 from datetime import UTC, datetime, timedelta
 from textwrap import indent
 
+from tests.e2e.support import excerpts
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import (
     ACCIDENT,
@@ -18,12 +18,6 @@ from tests.e2e.support.documentation import (
 from tests.e2e.support.folder import Folder
 from tests.testbed.hosts import SUBNETS
 
-MOST_LINES, WIDTH, GAP = 36, 130, "  …"
-# Most commands print these lines, which the output of `pgha status` shows once.
-REPEATED = (
-    r"Connect to|  (postgresql://|password  |sslrootcert |other hosts |live page ).*"
-    r"|Last backup: .*|  \w+ +\d s"
-)
 TIMES = {
     r"20\d\d-\d\d-\d\d \d\d:\d\d:\d\d": "%Y-%m-%d %H:%M:%S",
     r"20\d\d-\d\d-\d\d \d\d:\d\d(?!:)": "%Y-%m-%d %H:%M",
@@ -41,7 +35,7 @@ def follow(
     + answer: the options that answer its questions
     + own: what this test has instead of the names in the examples
     """
-    command, began, own = printed(page, text).strip(), time.monotonic(), own or {}
+    command, own = printed(page, text).strip(), own or {}
     for example, actual in own.items():
         command = command.replace(example, actual)
     output = folder.run(adapted(f"{command} {answer}"))
@@ -50,7 +44,7 @@ def follow(
         names |= {f"{folder.path}/state": "~/.local/state", str(folder.path.parent): "~"}
         now = datetime.fromisoformat(own[ACCIDENT]) if ACCIDENT in own else datetime.now(UTC)
         shift = datetime.fromisoformat(ACCIDENT) - now.replace(microsecond=0)
-        write(page, text, as_example(output, shift, names), time.monotonic() - began)
+        write(page, text, as_example(output, shift, names))
     return output
 
 
@@ -66,25 +60,12 @@ def as_example(output: str, shift: timedelta, names: dict[str, str]) -> str:
     return output
 
 
-def shortened(output: str) -> str:
-    output = re.sub(r"(?m)^Done in .*\n?", "", output)  # the page says how long it takes
-    output = re.sub(rf"(?m)^(({REPEATED}|{GAP})\n+)+", f"{GAP}\n", output + "\n")
-    lines = [line.rstrip() for line in output.strip("\n").splitlines()]
-    if len(lines) > MOST_LINES:
-        lines[MOST_LINES // 2 : -MOST_LINES // 4] = [GAP]
-    return "\n".join(line[:WIDTH] + ("…" if line[WIDTH:] else "") for line in lines)
-
-
-def write(page: str, text: str, output: str, seconds: float) -> None:
-    """Put an output below the command with a text. If only numbers differ, the page stays."""
+def write(page: str, text: str, output: str) -> None:
+    """Put an excerpt below the command with a text. If only numbers differ, the page stays."""
     path, command = bed.ROOT / "docs" / f"{page}.md", paragraph_with(page, text).rstrip()
     before, _, after = path.read_text().partition(f"\n\n{command}\n")
-    output = output.strip("\n") if text == "pgha status" else shortened(output)
-    minutes = f"about {seconds / 60:.0f} minutes"
-    duration = "seconds" if seconds < 30 else "about a minute" if seconds < 90 else minutes
-    block = (
-        f"\nOn a small cluster, this takes {duration}: {OUTPUT_MARK}\n\n```text\n{output}\n```\n"
-    )
+    excerpt = excerpts.of(page, text, output)
+    block = f"\nFor example: {OUTPUT_MARK}\n\n```text\n{excerpt}\n```\n" if excerpt else ""
     block = indent(block, "    " if command.startswith("    ```") else "")
     old = match[0] if (match := OUTPUT.match(after)) else ""
     if _shape(old) != _shape(block):
