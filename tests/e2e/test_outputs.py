@@ -11,8 +11,9 @@ from tests.e2e.support import deadlines, moving, outputs, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import ACCIDENT, adapted, printed
 from tests.e2e.support.folder import Folder
-from tests.testbed import containers
+from tests.testbed import containers, image
 from tests.testbed.hosts import known_hosts
+from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long
 
@@ -183,9 +184,9 @@ def test_replace_a_host_by_one_with_another_address(reader):
     reader.wait_ready()
     old = bed.HOSTS["node2"]
     new = replace(old, address=adapted("192.0.2.22"))
-    image = bed.docker("inspect", "--format={{.Image}}", old.container).strip()
+    tag = image.ensure_image(system_of(bed.NAME), is_hardened=False)
     bed.docker("rm", "--force", "--volumes", old.container)
-    containers.ensure_running(bed.NAME, [new], lambda _: image)
+    containers.ensure_running(bed.NAME, [new], lambda _: tag)
     containers.ensure_reachable(
         bed.NAME, [bed.HOSTS[n] if n != old.name else new for n in bed.HOSTS]
     )
