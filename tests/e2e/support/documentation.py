@@ -34,7 +34,7 @@ def printed(page: str, text: str) -> str:
 
 def keepalives() -> str:
     """Return the options of libpq with which a client notices a lost HAProxy host."""
-    return printed("connecting", "keepalives_idle=").strip()
+    return printed("connecting", "keepalives_idle=10 keepalives").strip()
 
 
 def adapted(commands: str) -> str:
