@@ -4,9 +4,13 @@ import os
 
 import pytest
 from hypothesis import HealthCheck, settings
+from patroni.file_perm import pg_perm
 
 from pgha.cluster import Cluster
 from tests.support.clusters import cluster_with
+
+# Importing Patroni sets the umask 077, which would hide a test's files from other users.
+os.umask(pg_perm.orig_umask)
 
 # A failed assert there shows its values.
 pytest.register_assert_rewrite(
