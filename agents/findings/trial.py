@@ -9,6 +9,8 @@ import os
 import re
 import shutil
 import subprocess
+import time
+from functools import lru_cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -16,6 +18,8 @@ from .memory import HostMemory, shortage
 from .model import Finding, Settings
 
 SECONDS = 20
+# The service asks every minute, and a trial takes 0.15 s of CPU time.
+VALID_SECONDS = 600
 SUBJECT = "the next start"
 REPAIR = "Correct that there: see `ALTER SYSTEM RESET`, and the *.conf in its data directory."
 PASSED = 'required WAL directory "pg_wal" does not exist'
@@ -36,17 +40,34 @@ class Refusal(Exception):
 
 def error(settings: Settings) -> str:
     """Return why PostgreSQL would not start, or ""."""
+    data = Path(settings.data_dir)
     try:
-        with TemporaryDirectory(prefix="pgha-trial-") as folder:
-            Trial(Path(settings.data_dir), Path(folder, "data")).run()
+        _require_start(data, _changes(data), time.monotonic() // VALID_SECONDS)
     except Refusal as refusal:
-        reason = str(refusal).replace(f"{folder}/data", settings.data_dir)
-        return re.sub(r"(?<=PGSQL\.)\d+", str(settings.port), reason)
+        return re.sub(r"(?<=PGSQL\.)\d+", str(settings.port), str(refusal))
     except subprocess.TimeoutExpired:
         return f"its trial did not end within {SECONDS} s"
     except OSError as failure:
         return f"its trial has failed: {failure.strerror}: {failure.filename}"
     return ""
+
+
+@lru_cache(maxsize=1)
+def _require_start(data: Path, *_state: object) -> None:
+    """Raise Refusal unless a trial passes, or has passed in this process with the same `_state`."""
+    with TemporaryDirectory(prefix="pgha-trial-") as folder:
+        try:
+            Trial(data, Path(folder, "data")).run()
+        except Refusal as refusal:
+            raise Refusal(str(refusal).replace(f"{folder}/data", str(data))) from None
+
+
+def _changes(data: Path) -> tuple[int, ...]:
+    """Return numbers that change with the configuration, its certificates, and their modes."""
+    files = sorted(data.glob("*.conf"))
+    text = (data / "postgresql.conf").read_text(errors="replace")
+    files += [data / name for name in re.findall(r"^ssl_\w+_file = '(.+)'", text, re.MULTILINE)]
+    return data.stat().st_mode, *(file.stat().st_ctime_ns for file in files if file.exists())
 
 
 def findings(settings: Settings) -> list[Finding]:

@@ -97,3 +97,21 @@ def test_a_data_directory_that_others_can_read_is_refused(server):
         assert f'data directory "{server.data}" has invalid permissions' in trial(server)
     finally:
         server.data.chmod(0o700)
+
+
+def test_the_service_repeats_a_passed_trial_only_after_a_change(server):
+    program = f"""{TRIAL}
+settings = model.Settings(sys.argv[1], "", 0, "", 0, {{}}, {{}}, {{}})
+trial.VALID_SECONDS, runs, run = 10**12, [], trial.Trial.run
+trial.Trial.run = lambda self: runs.append(self) or run(self)
+for line in ("", "", "work_mem = much\\n", ""):
+    with open(sys.argv[1] + "/{AUTO}", "a") as file:
+        file.write(line)
+    print(bool(trial.error(settings)), len(runs))
+"""
+    before = (server.data / AUTO).read_text()
+    try:
+        output = subprocess.check_output([sys.executable, "-c", program, server.data], cwd=ROOT)
+    finally:
+        (server.data / AUTO).write_text(before)
+    assert output.decode().split() == ["False", "1", "False", "1", "True", "2", "True", "3"]
