@@ -16,6 +16,7 @@ from tests.e2e.support.backups import (
 )
 from tests.e2e.support.checks import verify
 from tests.e2e.support.restores import writing
+from tests.e2e.support.upgrading import pgha, start_pgha
 
 pytestmark = [pytest.mark.backup, pytest.mark.long]
 FULL, DIFF = "pgbackrest-backup@full.service", "pgbackrest-backup@diff.service"
@@ -69,6 +70,10 @@ def state(unit: str = FULL) -> str:
     return bed.on("pgbackrest", f"systemctl is-active {unit}", check=False)
 
 
+def signal_backup(signal: str) -> None:
+    bed.on("pgbackrest", f"systemctl kill --signal {signal} {FULL}")
+
+
 def run_backup(unit: str) -> str:
     """Start a backup, or wait for the running one, and return its final state."""
     bed.on("pgbackrest", f"systemctl start --no-block {unit}")
@@ -98,6 +103,36 @@ def test_the_primary_host_is_killed_during_a_backup(intact_backups: None) -> Non
         bed.on("pgbackrest", f"systemctl start {FULL}")
     finally:
         bed.docker("start", container)
+
+
+def test_a_backup_that_a_switchover_ends_starts_again(cluster: None, big_table: None) -> None:
+    count = len(info()["backup"])
+
+    def switch_over() -> None:
+        signal_backup("STOP")
+        report = pgha("switchover", "--yes")
+        signal_backup("CONT")
+        assert "A backup is running on pgbackrest" in report
+
+    during_a_backup(switch_over)
+    assert state() == "failed"
+    bed.wait_until("its repetition", lambda: len(info()["backup"]) > count, deadlines.DEPLOY)
+    bed.wait_until("its end", lambda: state() == "inactive", deadlines.COMMAND)
+
+
+def test_an_upgrade_waits_for_a_backup(cluster: None, big_table: None) -> None:
+    count = len(info()["backup"])
+
+    def upgrade() -> None:
+        signal_backup("STOP")
+        with start_pgha("upgrade", "--yes") as process:
+            assert process.stdout
+            waits = any("waits for its end" in line for line in process.stdout)
+            signal_backup("CONT")
+            rest = process.stdout.read()
+        assert (waits, process.returncode, len(info()["backup"])) == (True, 0, count + 1), rest
+
+    during_a_backup(upgrade)
 
 
 def test_the_primary_host_is_killed_before_it_has_archived_all_wal(intact_backups: None) -> None:

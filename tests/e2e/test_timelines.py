@@ -6,6 +6,7 @@ import pytest
 
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.backups import archive_wal
 from tests.e2e.support.upgrading import pgha
 
 pytestmark = pytest.mark.long
@@ -77,3 +78,15 @@ def test_what_a_restore_has_abandoned_can_be_read_and_restored():
     sql("DROP TABLE abandoned")
     pgha("restore", "latest", *timeline.split(), "--confirm", "pgha")
     assert sql("TABLE abandoned") == "9"
+
+
+def test_without_a_primary_the_user_chooses_between_two_timelines():
+    leave_a_stray_timeline()
+    sql("CREATE TABLE chosen AS SELECT 10 AS n")
+    own, primary = int(archive_wal()[:8], 16), bed.primary()
+    for name in sorted(bed.NODES, key=primary.__eq__):
+        bed.on(name, "systemctl stop patroni")
+    refusal = pgha("restore", "latest", "--confirm", "pgha", status=1)
+    assert re.findall(r"timeline (\d+): WAL up to", refusal)[0] == str(own)
+    pgha("restore", "latest", "--timeline", str(own), "--confirm", "pgha")
+    assert sql("TABLE chosen") == "10"

@@ -70,6 +70,11 @@ def takers(nodes: list[str], since: float) -> list[str]:
     return [node for node in nodes if "new backup label" in bed.on(node, log)]
 
 
+def backing_up() -> list[str]:
+    state = f"systemctl is-active {JOB}"
+    return [node for node in NODES if bed.on(node, state, check=False) == "activating"]
+
+
 def test_one_replica_takes_a_scheduled_backup() -> None:
     count = len(SHOP.backups())
     (taker,) = takers(NODES, start_turns(NODES))
@@ -78,18 +83,23 @@ def test_one_replica_takes_a_scheduled_backup() -> None:
 
 def test_another_member_takes_the_backup_of_a_lost_one() -> None:
     count, began = len(SHOP.backups()), start_turns(NODES)
-
-    def running() -> list[str]:
-        state = f"systemctl is-active {JOB}"
-        return [node for node in NODES if bed.on(node, state, check=False) == "activating"]
-
-    (lost,) = bed.wait_until("the backup", running, deadlines.COMMAND)
+    (lost,) = bed.wait_until("the backup", backing_up, deadlines.COMMAND)
     bed.docker("kill", bed.container(lost))
     assert len(takers([node for node in NODES if node != lost], began)) == 1
     assert len(SHOP.backups()) == count + 1
     assert "restored in" in SHOP.run("pgha backup && pgha pgbackrest info && pgha test-backup")
     bed.docker("start", bed.container(lost))
     SHOP.wait_writing()
+
+
+def test_a_backup_that_a_reboot_has_ended_starts_again() -> None:
+    count = len(SHOP.backups())
+    start_turns(SHOP.replicas()[:1])
+    (taker,) = bed.wait_until("the backup", backing_up, deadlines.COMMAND)
+    bed.docker("restart", "--time", "0", bed.container(taker))
+    SHOP.wait_writing()
+    assert len(SHOP.backups()) == count
+    bed.wait_until("its repetition", lambda: len(SHOP.backups()) > count, deadlines.REJOIN)
 
 
 def test_a_restore_test_leaves_the_reserve_of_the_data_disk() -> None:
@@ -186,6 +196,14 @@ def test_a_clone_shares_the_bucket_and_is_destroyed_alone(store: Store) -> None:
     own = {"-c copy": "-c ../copy", "copy-node1": SPARE, ACCIDENT: moment}
     outputs.follow(copy, "clone", f'clone "{ACCIDENT}"', "--confirm copy", own)
     assert copy.last_note() == "original"
+    SHOP.note("before the switchover")
+    SHOP.wait_archived()
+    timeline = SHOP.query("SELECT timeline_id FROM pg_control_checkpoint()")
+    SHOP.run("pgha switchover")
+    SHOP.note("after the switchover")
+    SHOP.wait_archived()
+    copy.run(f"pgha clone latest --timeline {timeline} --confirm copy")
+    assert copy.last_note() == "before the switchover"
     copy.run("pgha destroy --delete-backups --confirm 'copy and its backups'")
     assert "<Key>" not in store.request("?list-type=2&prefix=pgha%2Farchive%2Fcopy%2F")
     assert bed.on(SPARE, "find /etc /usr/local -name '*pgha*' ! -path '/etc/apt/*'") == ""

@@ -53,17 +53,25 @@ def change_settings(**changes: object) -> None:
     system.record(bed.NAME, replace(system.system_of(bed.NAME), **changes))  # type: ignore[arg-type]
 
 
-def pgha(*arguments: str, status: int = 0) -> str:
-    """Run the command `pgha`, and return all that it has printed."""
-    done = subprocess.run(
+def start_pgha(*arguments: str) -> subprocess.Popen[str]:
+    """Start the command `pgha`. Its `stdout` has all that it prints."""
+    return subprocess.Popen(
         [sys.executable, str(bed.ROOT / "pgha_cli"), *arguments],
         env={**os.environ, "PGHA_CLUSTER": str(bed.ROOT / control.INVENTORY)},
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-        timeout=3 * deadlines.DEPLOY,
     )  # fmt: skip
-    print(f"$ pgha {' '.join(arguments)}\n{done.stdout}")
-    assert done.returncode == status, done.stdout
-    return done.stdout
+
+
+def pgha(*arguments: str, status: int = 0) -> str:
+    """Run the command `pgha`, and return all that it has printed."""
+    with start_pgha(*arguments) as process:
+        try:
+            output, _ = process.communicate(timeout=3 * deadlines.DEPLOY)
+        finally:
+            process.kill()
+    print(f"$ pgha {' '.join(arguments)}\n{output}")
+    assert process.returncode == status, output
+    return output
 
 
 @dataclass
