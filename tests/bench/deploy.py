@@ -4,8 +4,8 @@
     python -m tests.bench.deploy [--rounds 7]
 
 The clusters get new containers in turn (testbed pgha-bench), which are removed at the end. A
-complete run replaces docs/figures/deploys.md and its chart. No measured time fails the run, but a
-deploy with nothing to do must not change a host.
+complete run replaces docs/figures/deploys.md and its chart, and prints where the time goes. No
+measured time fails the run, but a deploy with nothing to do must not change a host.
 """
 
 import argparse
@@ -93,7 +93,7 @@ def compare(rounds: int) -> None:
     clusters[f"{MANY_NODES} hosts"] = measure_new(MANY_NODES, rounds)
     del os.environ["PGHA_MONITORING"], os.environ["PGHA_NODES"]
     page = tables.page(clusters, instead, measure_several(rounds))
-    print(page)
+    print(page, tables.profile(clusters), sep="\n")
     PAGE.write_text(page)
     PAGE.with_suffix(".svg").write_text(tables.plot(clusters))
 

@@ -78,13 +78,19 @@ def page(
         section("Larger clusters", ["", *clusters], sizes),
         section("Several clusters of one host", ["", "one", "four"], [four]),
     ]
+    return "\n".join(sections)
+
+
+def profile(clusters: Mapping[str, Figures]) -> str:
+    """Return where the time of each command goes, and which programs an idle primary runs."""
+    sections = []
     for what in (*QUICK, FIRST):
         runs = {name: each.runs[what] for name, each in clusters.items() if each.runs[what]}
         rows = _largest(*([run.steps for run in each] for each in runs.values()))
         sent = (median(max(run.sent.values()) for run in each) for each in runs.values())
         rows.append(("Number of commands, on the host with most", *(f"{n:.0f}" for n in sent)))
         sections.append(section(what, ["seconds", *runs], rows))
-    programs = _largest(*([figures.idle] for figures in all_figures))
+    programs = _largest(*([figures.idle] for figures in clusters.values()))
     sections.append(section("An idle primary", ["% of one core", *clusters], programs))
     return "\n".join(sections)
 

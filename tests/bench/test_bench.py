@@ -99,5 +99,6 @@ def test_the_page_compares_medians_and_lists_the_large_steps():
     assert "| `pgha check` | 10.0 s | 25.0 s (2.5 times) |" in page
     assert "| 4.0 % | 6.0 % (1.5 times) |" in page
     assert "| 1.0 s | 1.5 s (1.5 times) |" in page
-    assert "| Connect | 9.9 | 25.0 |\n| All others | 0.1 | 0.0 |" in page
-    assert "on the host with most | 9 | 3 |" in page
+    profile = tables.profile({tables.SMALL: small, tables.LARGE: large})
+    assert "| Connect | 9.9 | 25.0 |\n| All others | 0.1 | 0.0 |" in profile
+    assert "on the host with most | 9 | 3 |" in profile
