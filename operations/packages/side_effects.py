@@ -52,5 +52,5 @@ def _refuse_removals(node: Node, found: Transaction) -> None:
             f"cannot install the cluster's packages on {node.name}: {tool} would remove"
             f" {listed(found.removed)}",
             f"If the host can do without, run `sudo {tool} remove {' '.join(found.removed)}` there."
-            ' See "A package conflicts" in docs/troubleshooting.md.',
+            " Then deploy again.",
         )

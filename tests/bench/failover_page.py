@@ -201,7 +201,8 @@ def with_figures(text: str, records: Sequence[Record]) -> str:
             start, cell, _ = line.rsplit("|", 2)
             seconds = f"{median(values):.1f}" + (f" / {max(values):.1f}" if values[1:] else "")
             figures = cell.partition("<br>")[0].strip() if name in LASTING else seconds
-            line = f"{start}| {figures}<br>{len(values)} trial{'s' if values[1:] else ''} |"
+            count = f"<br>{len(values)} trials" if values[1:] else ""
+            line = f"{start}| {figures}{count} |"
         lines.append(line)
     return "\n".join(lines) + "\n"
 

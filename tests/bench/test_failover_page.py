@@ -107,7 +107,7 @@ def test_failure_modes_receive_the_figures_of_their_fault() -> None:
 def test_a_fault_that_lasts_as_long_as_the_test_has_no_figure() -> None:
     table = "| `two-hosts-killed` | a | As long as the fault |\n"
     records = [Record("two-hosts-killed", trial(outage=40.0)), Record("switchover", trial())]
-    assert failover_page.with_figures(table, records) == table.replace(" |\n", "<br>1 trial |\n")
+    assert failover_page.with_figures(table, records) == table
     assert "two-hosts-killed" not in failover_page.plot(records)
     assert "switchover" in failover_page.plot(records)
 
