@@ -83,6 +83,8 @@ class Defect(NamedTuple):
     @property
     def ends_quorum_commit(self) -> bool:
         """Return whether Patroni takes this for the order to replicate asynchronously."""
+        if self == ("key", "config", MALFORMED):  # valid JSON, which lacks synchronous_mode
+            return True
         is_on = self.manner.strip('"').lower() in ("true", "on", "quorum")
         return self.name == "synchronous_mode" and not is_on
 
