@@ -5,6 +5,7 @@ PgBouncer pauses the sessions of the pooled port meanwhile, so that their client
 
 import json
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 from pyinfra import host, state
@@ -109,7 +110,7 @@ def prepare(node: Node, candidate: str | None) -> Commands:
 
     def is_ready() -> bool:
         try:
-            _plan(node, candidate)
+            _plan(node, read_members(node.cluster) or [], candidate)
         except NotReady:
             return False
         return True
@@ -141,12 +142,12 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
     if not _is_first(cluster):
         host.noop("done by another host")
         return
-    old, new = _plan(node, candidate)
     members = read_members(cluster) or []
+    old, new = _plan(node, members, candidate)
     others = [m.name for m in promotable(members) if m.name != old.name and not candidate]
     ready = readiness.require(node, members, [new.name, *others])
     if new.name not in ready:
-        old, new = _plan(node, ready[0])
+        old, new = _plan(node, read_members(cluster) or [], ready[0])
     with pools.away_from(node, old, members, DRAIN_SECONDS, must_pause=True):
         say(f"switching over from {old.name} to {new.name}")
         request = _request()
@@ -248,10 +249,11 @@ def _is_first(cluster: Cluster) -> bool:
     return bool(state.is_executing) and run.first_of(cluster.postgres_members)
 
 
-def _plan(node: Node, candidate: str | None) -> tuple[PatroniMember, PatroniMember]:
+def _plan(
+    node: Node, members: Sequence[PatroniMember], candidate: str | None
+) -> tuple[PatroniMember, PatroniMember]:
     """Return the old and the new primary; raises ClusterError if a switchover is not safe."""
     max_lag = node.cluster.verify.max_lag_mib
-    members = read_members(node.cluster) or []
     old, new = plan_switchover(members, candidate, max_lag)
     ready = failover_slots.with_copies(node, members)
     if new not in ready and candidate is None and len(ready) > 1:

@@ -1,7 +1,6 @@
 """Logical replication slots: the SQL that creates them, and their health check."""
 
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 
@@ -214,12 +213,9 @@ def test_a_switchover_needs_a_replica_with_all_slots(
         for name in ("node2", "node3")
     }
     node = Node(cluster, cluster.host("node1"), harness.PLATFORMS["debian"])
-    with (
-        harness._fake_pyinfra({"peers": peers}, cluster, here),
-        patch.object(switchover, "read_members", lambda _: members),
-    ):
+    with harness._fake_pyinfra({"peers": peers}, cluster, here):
         if problem:
             with pytest.raises(NotReady, match=problem):
-                switchover._plan(node, candidate)
+                switchover._plan(node, members, candidate)
         else:
-            assert switchover._plan(node, candidate)[1].name == "node3"
+            assert switchover._plan(node, members, candidate)[1].name == "node3"
