@@ -24,7 +24,8 @@ CHECKPOINT;
 # Run this first, while each backup has few files.
 TAKE_BACKUPS = (
     f"for n in $(seq {BACKUPS}); do"
-    " pgbackrest --stanza=pgha --type=incr --start-fast --no-expire-auto backup || exit; done"
+    " pgbackrest --stanza=pgha --type=incr --start-fast --no-expire-auto --no-archive-check backup"
+    " || exit; done"
 )
 
 
