@@ -122,15 +122,15 @@ class PatroniStatus(_RestApi[list[PatroniMember] | None]):
 
     @override
     def command(self, urls: dict[str, str]) -> StringCommand:
-        pairs = " ".join(f"{name}={url}/patroni" for name, url in urls.items())
-        down = " ".join(sorted(DOWN & urls.keys()))
-        return StringCommand(
-            f"for pair in {pairs}; do name=${{pair%%=*}} wait=5; for down in {down}; do"
-            ' [ "$down" != "$name" ] || wait=0.5; done;'
+        # All stages of a pipeline run at once. Each prints the earlier answers before its own.
+        stages = (
+            f"{{ status=$({PATRONI_CURL} --connect-timeout {0.5 if name in DOWN else 5}"
+            f" {url}/patroni 2>/dev/null || echo null); cat;"
             # Not echo, which expands backslashes in JSON (dash).
-            f""" printf '%s %s\\n' "$name" "$({PATRONI_CURL} --connect-timeout $wait"""
-            ' "${pair#*=}" 2>/dev/null || echo null)"; done'
+            f""" printf '%s %s\\n' {name} "$status"; }}"""
+            for name, url in urls.items()
         )
+        return StringCommand(" | ".join(["true", *stages]))
 
     @override
     def process(self, output: list[str]) -> list[PatroniMember]:

@@ -181,7 +181,7 @@ _SITUATIONS = {
     ),
     "overloaded": (
         "node1",
-        "for pair in",
+        "status=$(curl",
         [
             f"{name} {_json.dumps(each)}"
             for name, each in (_patroni | {"@fake/node3": None}).items()
@@ -247,7 +247,7 @@ _SITUATIONS = {
     ),
     "paused": (
         "every host",
-        "for pair in",
+        "status=$(curl",
         [f"{name} {_json.dumps(status | {'pause': True})}" for name, status in _patroni.items()],
     ),
     "backups_are_left": ("pgbackrest", "--output=json", _info(100 << 20)),
@@ -298,7 +298,7 @@ _SITUATIONS = {
     "refused_by_haproxy": ("haproxy", "haproxy -c", {"success": False, "stderr": "no"}),
     "replica_down": (
         "every host",
-        "for pair in",
+        "status=$(curl",
         [
             f"{name} {'null' if name == '@fake/node3' else _json.dumps(status)}"
             for name, status in _patroni.items()
@@ -380,7 +380,7 @@ def _outputs(name):
         "user list 2>&1": "open",
         "user list 2>/dev/null": ["root", "patroni-0badf00d", "end"],
         "endpoint health": _json.dumps(_health),
-        "for pair in": [f"{member} {_json.dumps(status)}" for member, status in _patroni.items()],
+        "status=$(curl": [f"{member} {_json.dumps(status)}" for member, status in _patroni.items()],
         '"$url/cluster"': [
             f"{_cluster.rest_url(member)} {_json.dumps({'members': _members})}"
             for member in _cluster.postgres_members

@@ -2,7 +2,7 @@ arg:
   urls:
     node1: https://10.0.0.11:8008
     node2: https://10.0.0.12:8008
-command: for pair in node1=https://10.0.0.11:8008/patroni node2=https://10.0.0.12:8008/patroni; do name=${pair%%=*} wait=5; for down in ; do [ "$down" != "$name" ] || wait=0.5; done; printf '%s %s\n' "$name" "$(curl --silent --fail --noproxy '*' --max-time 5 --cacert /etc/pgha/ca.crt --connect-timeout $wait "${pair#*=}" 2>/dev/null || echo null)"; done
+command: true | { status=$(curl --silent --fail --noproxy '*' --max-time 5 --cacert /etc/pgha/ca.crt --connect-timeout 5 https://10.0.0.11:8008/patroni 2>/dev/null || echo null); cat; printf '%s %s\n' node1 "$status"; } | { status=$(curl --silent --fail --noproxy '*' --max-time 5 --cacert /etc/pgha/ca.crt --connect-timeout 5 https://10.0.0.12:8008/patroni 2>/dev/null || echo null); cat; printf '%s %s\n' node2 "$status"; }
 requires_command: curl
 output: |
   node1 {"state": "running", "role": "master", "timeline": 2, "xlog": {"location": 50331648}, "dcs_last_seen": 1700000000}
