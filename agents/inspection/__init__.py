@@ -5,4 +5,5 @@ catalog with listings and manifests. It reads no backup and no WAL: `pgbackrest 
 
     repository.py   calls pgBackRest
     damage.py       what a restore needs
+    memory.py       what was intact, and has not changed since
 """

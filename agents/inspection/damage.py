@@ -7,6 +7,7 @@ from contextlib import suppress
 from functools import cache, partial
 from typing import Any
 
+from .memory import Memory
 from .repository import Backup, Damage, Repository
 
 Listing = Mapping[str, Mapping[str, Any]]
@@ -28,7 +29,12 @@ def find(
     + invalid: the labels and WAL segments in which that verification has found damage
     """
     folders = repository.listing(f"backup/{repository.stanza}")
-    of_files = cache(partial(_problem, _require_files, repository))
+    memory = Memory(repository)
+
+    @cache
+    def of_files(label: str) -> str:
+        folder = f"backup/{repository.stanza}/{label}"
+        return _problem(memory.require, folder, partial(_require_files, repository, folder, label))
 
     def at_a_glance(label: str) -> str:
         if label not in folders:
@@ -41,11 +47,12 @@ def find(
         problem = next(filter(None, map(at_a_glance, needed)), "")
         if not (problem or has_intact):
             # An older backup needs all WAL that a newer one needs.
-            of_wal = of_wal or _problem(_require_wal, repository, backup, invalid)
+            of_wal = of_wal or _problem(_require_wal, repository, memory, backup, invalid)
             problem = of_wal or next(filter(None, map(of_files, needed)), "")
             has_intact = not problem
         if problem:
             problems[backup.label] = problem
+    memory.save()
     return problems
 
 
@@ -57,12 +64,11 @@ def _problem(require: Callable[..., None], *arguments: object) -> str:
     return ""
 
 
-def _require_files(repository: Repository, label: str) -> None:
+def _require_files(repository: Repository, folder: str, label: str) -> None:
     """Require all files that a backup has stored.
 
     A later backup refers to single blocks in them, and its own manifest does not say to which.
     """
-    folder = f"backup/{repository.stanza}/{label}"
     files = repository.listing(folder, "--recurse")
     # A restore could use the copy. But the next backup would drop this one from the catalog.
     if MANIFEST not in files:
@@ -98,7 +104,9 @@ def _parse(manifest: str) -> dict[str, int]:
     return sizes
 
 
-def _require_wal(repository: Repository, backup: Backup, invalid: Collection[str]) -> None:
+def _require_wal(
+    repository: Repository, memory: Memory, backup: Backup, invalid: Collection[str]
+) -> None:
     """Require each WAL segment from the start of a backup on, and the history of its timelines."""
     first, top = backup.first_wal, repository.listing(backup.archive)
 
@@ -121,8 +129,13 @@ def _require_wal(repository: Repository, backup: Backup, invalid: Collection[str
         # An archive lacks the history of the timeline on which it was created.
         if (name := f"{timeline}.history") in top or timeline > min(timelines):
             _require(repository, backup.archive, top, name)
-            if not HISTORY.fullmatch(repository.read(f"{backup.archive}/{name}")):
-                raise Damage(f"{backup.archive}/{name} is damaged")
+            path = f"{backup.archive}/{name}"
+            memory.require(path, partial(_require_history, repository, path))
+
+
+def _require_history(repository: Repository, path: str) -> None:
+    if not HISTORY.fullmatch(repository.read(path)):
+        raise Damage(f"{path} is damaged")
 
 
 def _number(segment: str) -> int:

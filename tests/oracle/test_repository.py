@@ -122,6 +122,7 @@ def built() -> Iterator[Scene]:
 @pytest.fixture
 def scene(built: Scene) -> Scene:
     built.reset()
+    built.look()  # the inspection remembers what is intact
     return built
 
 

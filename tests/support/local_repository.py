@@ -34,7 +34,7 @@ CLUSTER = cluster_with()
 NODE = Node(CLUSTER, CLUSTER.host("pgbackrest"), harness.PLATFORMS["debian"], cores=2)
 CHECK = "/usr/local/bin/pgha-check"
 # Where the files of a host are that the checks run or read.
-OF_THE_HOST = r"(?=/usr/local/|/var/lib/pgha/|/run/pgha-|/data/pgbackrest)"
+OF_THE_HOST = r"(?=/usr/local/|/var/lib/pgha/|/run/pgha-|/var/spool/|/data/pgbackrest)"
 REAL_FACTS = ("facts.pgbackrest", "facts.restorable")
 
 
@@ -105,7 +105,8 @@ class Scene:
             f"pg1-socket-path={self.home}",
         ]  # fmt: skip
         (self.home / "pgbackrest.conf").write_text("\n".join(lines) + "\n")
-        for folder in (self.repository, self.metrics, self.host.path("/run")):
+        spool = self.host.path("/var/spool/pgbackrest")
+        for folder in (self.repository, self.metrics, spool, self.host.path("/run")):
             folder.mkdir(parents=True, exist_ok=True)
             shutil.chown(folder, "postgres", "postgres")
 
