@@ -113,8 +113,10 @@ def measure_new(nodes: int, rounds: int) -> Figures:
 def measure_large(rounds: int) -> Figures:
     """Make the running cluster a large one, and return its figures."""
     say(f"adding {large.DESCRIPTION}")
-    on(hosts(TESTBED)[-1].container, large.TAKE_BACKUPS, "postgres")
+    repository = hosts(TESTBED)[-1].container
+    on(repository, large.TAKE_BACKUPS, "postgres")
     on(primary(), f"psql -Xqv ON_ERROR_STOP=1 <<'END'{large.OBJECTS}END", "postgres")
+    on(repository, f"{large.BACKUP} --type=incr", "postgres")
     with tempfile.TemporaryDirectory() as folder:
         inventory = str(large.inventory(Path(folder)))
         pgha(inventory, "deploy", "-y")

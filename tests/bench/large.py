@@ -21,12 +21,12 @@ FROM generate_series(1, {TABLES}) n \gexec
 VACUUM ANALYZE;
 CHECKPOINT;
 """
-# Run this first, while each backup has few files.
-TAKE_BACKUPS = (
-    f"for n in $(seq {BACKUPS}); do"
-    " pgbackrest --stanza=pgha --type=incr --start-fast --no-expire-auto --no-archive-check backup"
-    " || exit; done"
-)
+BACKUP = "pgbackrest --stanza=pgha --start-fast --no-expire-auto --no-archive-check backup"
+# As after three weeks of hourly backups. Run this first, while each backup has few files.
+TAKE_BACKUPS = f"""for hour in $(seq {BACKUPS - 2}); do
+    type=incr; ((hour % 24)) || type=diff; ((hour % 168)) || type=full
+    {BACKUP} --type=$type || exit
+done"""
 
 
 def inventory(folder: Path) -> Path:
