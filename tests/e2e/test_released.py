@@ -20,7 +20,12 @@ from tests.testbed.system import system_of
 
 pytestmark = pytest.mark.long
 # By commit, a system on which that version was tested.
-RELEASES = {"eb387fa": "forky", "f4a13fa9": "debian13-pg17", "c25e9d6c": "debian13-pg17"}
+RELEASES = {
+    "eb387fa": "forky",
+    "f4a13fa9": "debian13-pg17",
+    "c25e9d6c": "debian13-pg17",
+    "ac796491": "debian13-pg17",
+}
 HAPROXY = bed.HOSTS["haproxy"].address
 STREAMS = "SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'"
 # Their examples in the released documentation run here.
