@@ -19,12 +19,15 @@ OUTPUT = re.compile(rf"\n.*{OUTPUT_MARK}\n\n *```text\n(?s:.*?)```\n")
 
 
 def paragraph_with(page: str, text: str) -> str:
-    content = OUTPUT.sub("", (bed.ROOT / "docs" / f"{page}.md").read_text())
-    return next(
-        paragraph
-        for paragraph in content.split("\n\n")
-        if text in f"{paragraph}\n" and (paragraph.startswith("    ") or "```" in paragraph)
-    )
+    """Return the first paragraph of code that contains a text. Prose in a list is indented."""
+    content, margin = OUTPUT.sub("", (bed.ROOT / "docs" / f"{page}.md").read_text()), ""
+    for paragraph in content.split("\n\n"):
+        if not paragraph.startswith(" "):
+            margin = "    " if re.match(r"\d+\. |- ", paragraph) else ""
+        is_code = paragraph.startswith(f"{margin}    ") or "```" in paragraph
+        if is_code and text in f"{paragraph}\n":
+            return paragraph
+    raise LookupError(f"{page}.md has no code with {text!r}")
 
 
 def printed(page: str, text: str) -> str:
