@@ -47,6 +47,7 @@ echo "${state:-offline}"
 case $state in running | degraded) ;; *) exit 0 ;; esac
 home=/home/deploy/.ssh
 [ -d $home ] || install -d -m 700 -o deploy -g deploy $home
+[ -e $home/authorized_keys ] || install -m 600 -o deploy -g deploy /dev/null $home/authorized_keys
 grep -qxF "$1" $home/authorized_keys 2>/dev/null || echo "$1" >>$home/authorized_keys
 cat /etc/ssh/ssh_host_*_key.pub
 """
