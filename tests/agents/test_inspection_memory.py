@@ -16,12 +16,14 @@ def backup(tmp_path, monkeypatch):
 
 
 def is_inspected(directory, is_damaged=False):
+    calls: list[str] = []
+
     def inspect():
         calls.append("inspect")
         if is_damaged:
             raise Damage
 
-    calls, remembered = [], memory.Memory(Repository("pgha", "1", str(directory)))
+    remembered = memory.Memory(Repository("pgha", "1", str(directory)))
     with suppress(Damage):
         remembered.require("backup", inspect)
     remembered.save()
