@@ -69,6 +69,7 @@ def check() -> tuple[Node, list[Secrets]]:
     node = enter(reads.of_a_deploy)
     if secrets_are_new():
         _refuse_new_secrets(node)
+        bucket.refuse_restore_without_passphrase(node.cluster, load_secrets())
     steps = secrets_to_deploy()
     # This compares the current ones: new passwords would make an old secrets file look new.
     node, applied = _compare_record(node, load_secrets())

@@ -55,6 +55,17 @@ def refuse(node: Node, secrets: Secrets, applied: Record) -> None:
         )
 
 
+def refuse_restore_without_passphrase(cluster: Cluster, new: Secrets) -> None:
+    """Raise ClusterError if a run that creates the secrets prepares a restore from the bucket."""
+    has_passphrase = any("passphrase" in keys for keys in new.repositories.values())
+    if run.options().bootstrap and cluster.pgbackrest.bucket and not has_passphrase:
+        raise ClusterError(
+            f"cannot restore from {cluster.pgbackrest.bucket.url} without the cluster's secrets",
+            "Get your copy of the secrets file: git ignores it, and only it has the passphrase of"
+            ' the backups. See "Restore onto empty hosts" in docs/restore.md.',
+        )
+
+
 def refuse_old_pgbackrest(node: Node) -> None:
     """Raise ClusterError if the pgBackRest that this host has, or gets, cannot use a bucket."""
     for store in node.cluster.pgbackrest.all_repositories:

@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from pgha.secrets import NAMES
-from tests.support.clusters import FIVE_HOSTS, OFFSITE, SECRET_VALUES, SECRETS
+from tests.support.clusters import BUCKET, FIVE_HOSTS, OFFSITE, SECRET_VALUES, SECRETS
 from tests.support.scripts import (
     EVERYTHING_SHOWN,
     FAKE,
@@ -539,6 +539,16 @@ def test_an_empty_cluster_is_refused_if_there_are_backups(secrets_file: Path) ->
     assert "--data bootstrap=empty" in text
     data = ("--data", "bootstrap=empty")
     assert deploy("-y", *data, secrets=secrets_file, situation="backups_are_left").code == 0
+
+
+@pytest.mark.parametrize("keys", [{}, {"key": "id", "key_secret": "secret"}])
+def test_a_restore_from_a_bucket_needs_the_passphrase(tmp_path: Path, keys: dict[str, str]) -> None:
+    file = tmp_path / "secrets.yml"
+    if keys:
+        file.write_text(yaml.safe_dump({"repositories": {"main": keys}}))
+        file.chmod(0o600)
+    data = ("--data", f"pgbackrest_bucket={json.dumps(BUCKET)}", "--data", "bootstrap=empty")
+    assert "only it has the passphrase" in refused(deploy("-y", *data, secrets=file))
 
 
 def test_a_repository_without_its_keys_is_refused(tmp_path: Path) -> None:

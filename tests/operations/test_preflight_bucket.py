@@ -1,17 +1,19 @@
-"""The plan refuses a bucket that the host's pgBackRest cannot use."""
+"""The plan refuses a bucket that the host's pgBackRest cannot use, or cannot decrypt."""
 
 from contextlib import nullcontext
+from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
 from facts.packages import Transaction
-from operations import packages
+from operations import packages, run
 from operations.packages import side_effects
 from operations.preflight import bucket
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.systems.platforms import Platform
-from tests.support.clusters import BUCKET, cluster_with
+from tests.support.clusters import BUCKET, SECRETS, cluster_with
 
 AZURE = {"type": "azure", "account": "a", "container": "c", "path": "/p", "key_type": "auto"}
 
@@ -34,3 +36,14 @@ def test_an_old_pgbackrest(monkeypatch, store, version, is_refused, is_installed
     node = Node(cluster, cluster.host("pgbackrest"), Platform("debian", "trixie", 17))
     with pytest.raises(ClusterError, match=r"pgBackRest 2\.58") if is_refused else nullcontext():
         bucket.refuse_old_pgbackrest(node)
+
+
+@pytest.mark.parametrize(
+    ("bootstrap", "keys", "is_refused"),
+    [("empty", {}, True), ("empty", {"passphrase": "x" * 40}, False), (None, {}, False)],
+)
+def test_new_secrets_for_a_restore(monkeypatch, bootstrap, keys, is_refused):
+    monkeypatch.setattr(run, "options", lambda: SimpleNamespace(bootstrap=bootstrap))
+    new = replace(SECRETS, repositories={"main": keys})
+    with pytest.raises(ClusterError, match="passphrase") if is_refused else nullcontext():
+        bucket.refuse_restore_without_passphrase(cluster_with(pgbackrest_bucket=BUCKET), new)
