@@ -180,7 +180,7 @@ test-vagrant: .venv/ready  ## 10 min: the same on the hosts of the Vagrantfile: 
 
 ##: Measurements, for docs/figures/
 
-bench: .venv/ready  ## ~2 h: commands beside their alternatives, on a large cluster, and with 7 hosts
+bench: .venv/ready  ## 1 h: commands beside their alternatives, on a large cluster, and with 7 hosts
 	$(BIN)/python -m tests.bench.deploy
 
 bench-failover: .venv/ready  ## ~4 h: failovers, 20 of each kind

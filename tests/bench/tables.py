@@ -130,7 +130,8 @@ Measured by `make bench` with {os.cpu_count()} cores, {memory:.0f} GiB of memory
 Python {python} and pyinfra {version("pyinfra")}.
 
 The hosts are containers, which share these cores with the control machine.
-pgha reaches them over SSH as an unprivileged user with sudo. All figures are medians from one run.
+pgha reaches them over SSH as an unprivileged user with sudo.
+The first deploy, the installation and the idle load are single trials, and the others medians.
 The large cluster has {large.DESCRIPTION}.
 
 ![Seconds of each command, in each cluster](deploys.svg)
