@@ -4,6 +4,7 @@ import json
 from dataclasses import replace
 from itertools import permutations
 from math import inf
+from types import SimpleNamespace
 from typing import Any
 from unittest.mock import patch
 
@@ -37,7 +38,7 @@ from pgha.procedures.upgrade.minor import Update
 from pgha.safety import EtcdMember, PatroniMember
 from pgha.systems.logs import Cause
 from tests.support import fact_values, harness
-from tests.support.clusters import OFFSITE, cluster_with
+from tests.support.clusters import OFFSITE, SECRETS, cluster_with
 from tests.support.results import expect
 
 SEGMENT = "00000003000000000000001A"
@@ -454,6 +455,23 @@ def test_reads_fail(cluster: Cluster) -> None:
     expect(reads(cluster, two, {**three, "written": True}), "failed", "node3 accepted a write")
     expect(reads(cluster, NO_ANSWER), "failed", "does not answer")
     expect(reads(cluster), "failed", "answered none of 0")
+
+
+def test_reads_wait_until_haproxy_has_checked_a_new_replica(cluster, monkeypatch):
+    slept: list[float] = []
+
+    def connect(*_):
+        is_checked = sum(slept) >= cluster.haproxy.check_ms / 1000
+        return [session(cluster, "node2"), session(cluster, "node3" if is_checked else "node2")]
+
+    monkeypatch.setattr("time.sleep", slept.append)
+    monkeypatch.setattr(routing, "connect", connect)
+    monkeypatch.setattr(routing, "read_views", lambda *_, **__: {})
+    monkeypatch.setattr(routing, "answering_members", lambda *_: MEMBERS)
+    node: Any = SimpleNamespace(cluster=cluster, name="haproxy", host=cluster.host("haproxy"))
+    facts: Any = routing.collect_reads(node, SECRETS)
+    expect(routing.reads(cluster, *facts), "ok", "node2, node3")
+    assert len(slept) == 1
 
 
 def test_reads_without_a_replica(cluster: Cluster) -> None:
