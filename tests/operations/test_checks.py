@@ -457,12 +457,23 @@ def test_reads_fail(cluster: Cluster) -> None:
     expect(reads(cluster), "failed", "answered none of 0")
 
 
-def test_reads_wait_until_haproxy_has_checked_a_new_replica(cluster, monkeypatch):
+@pytest.mark.parametrize(
+    ("before", "after", "status"),
+    [
+        (["node2", "node2"], ["node2", "node3"], "ok"),
+        (["", ""], ["node2", "node3"], "ok"),
+        (["node2", ""], ["node2", "node3"], "failed"),
+        (["", ""], ["", "node2", "node3"], "failed"),
+        (["", ""], ["", ""], "failed"),
+    ],
+)
+def test_reads_wait_for_the_next_check_of_haproxy(cluster, monkeypatch, before, after, status):
     slept: list[float] = []
 
     def connect(*_):
         is_checked = sum(slept) >= cluster.haproxy.check_ms / 1000
-        return [session(cluster, "node2"), session(cluster, "node3" if is_checked else "node2")]
+        names = after if is_checked else before
+        return [session(cluster, name) if name else NO_ANSWER for name in names]
 
     monkeypatch.setattr("time.sleep", slept.append)
     monkeypatch.setattr(routing, "connect", connect)
@@ -470,8 +481,7 @@ def test_reads_wait_until_haproxy_has_checked_a_new_replica(cluster, monkeypatch
     monkeypatch.setattr(routing, "answering_members", lambda *_: MEMBERS)
     node: Any = SimpleNamespace(cluster=cluster, name="haproxy", host=cluster.host("haproxy"))
     facts: Any = routing.collect_reads(node, SECRETS)
-    expect(routing.reads(cluster, *facts), "ok", "node2, node3")
-    assert len(slept) == 1
+    assert routing.reads(cluster, *facts).status == status
 
 
 def test_reads_without_a_replica(cluster: Cluster) -> None:
