@@ -79,8 +79,9 @@ class Secrets:
         except KeyError:
             raise ClusterError(
                 f"the secret {name} of repository {repository} is missing",
-                f"Add `repositories: {{{repository}: {{{name}: …}}}}` to the secrets. Before the"
-                " first deploy, create secrets.yml with only that, and with mode 600.",
+                f"Add `repositories: {{{repository}: {{{name}: …}}}}` to the secrets. For a new"
+                " cluster, create secrets.yml with only that, and with mode 600. A restore needs"
+                " the secrets of the lost cluster.",
             ) from None
 
     @property
