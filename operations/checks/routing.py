@@ -75,12 +75,12 @@ def pooled_writes(
 
 
 def collect_reads(node: Node, secrets: Secrets) -> tuple[object, ...]:
-    """Return the servers that answer readers; a replica that is missing gets two more rounds."""
+    """Return the servers that answer readers. After a failure, try up to two more times."""
     port, sessions = node.cluster.haproxy.ro_port, list[Session]()
     for attempt in range(ROUNDS_OF_READS):
         if attempt:  # HAProxy finds a new replica only with its next health check
             time.sleep(node.cluster.haproxy.check_ms / 1000)
-            # Until it has found the first one, the port leads nowhere. Later failures count.
+            # While HAProxy knows no replica, it closes connections. Later failures count.
             sessions = [*dropwhile(lambda session: not session["address"], sessions)]
         members = answering_members(node.cluster, read_views(node.cluster, fresh=attempt > 0))
         if not healthy_replicas(members) and _has_only_way_back(node):

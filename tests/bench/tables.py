@@ -131,7 +131,7 @@ Python {python} and pyinfra {version("pyinfra")}.
 
 The hosts are containers, which share these cores with the control machine.
 pgha reaches them over SSH as an unprivileged user with sudo.
-The first deploy, the installation and the idle load are single trials, and the others medians.
+The first deploy, the installation and the idle load were measured once. Other figures are medians.
 The large cluster has {large.DESCRIPTION}.
 
 ![Seconds of each command, in each cluster](deploys.svg)
