@@ -20,6 +20,8 @@ FILE_OPTIONS = "filename|passfile|sslcert|sslkey|sslrootcert|sslcrl"
 # PostgreSQL's own functions and dictionaries are the same in each database.
 IS_DUE = "oid >= CASE current_database() WHEN 'postgres' THEN 0 ELSE 16384 END"
 
+# Any role can set local_preload_libraries, and a superuser's LOAD accepts any file. So only the
+# libraries that a superuser has chosen are loaded.
 OF_SERVER = rf"""
 WITH parameter (object, name, value) AS (
     (SELECT DISTINCT ON (lower(name)) name, lower(name), setting
@@ -41,10 +43,9 @@ UNION SELECT object, kind, value, format({SET}, name, value)
 FROM parameter JOIN (VALUES
     ('^lc_', 'locale'), ('^timezone$', 'time zone'), ('^timezone_abbreviations$', 'file')
 ) AS kinds (names, kind) ON name ~ names
-UNION SELECT object, 'module', library, format('LOAD %L',
-    concat(CASE WHEN name ^@ 'local' AND library !~ '/' THEN '$libdir/plugins/' END, library))
+UNION SELECT object, 'module', library, format('LOAD %L', library)
 FROM parameter, string_to_table(value, ',') entry, btrim(entry, ' "') library
-WHERE name IN ('session_preload_libraries', 'local_preload_libraries') AND library <> ''
+WHERE name = 'session_preload_libraries' AND library <> ''
 UNION SELECT object, 'file', path, format({READ}, path)
 FROM parameter, regexp_replace(value, '^FILE:', '') path
 WHERE name ~ '^(ssl_.*_file|krb_server_keyfile)$' AND path <> ''
