@@ -8,6 +8,7 @@ from agents.findings.model import TAKE_OVER, Unmet
 from facts.host_needs import UNKNOWN, HostLacks, Lack
 from operations.util.reading import read_if_up
 from pgha.cluster import Node
+from pgha.procedures.readiness import UNTESTED
 from pgha.safety import PatroniMember, promotable
 
 PACKAGE = "Add its package to postgresql_packages, and deploy."
@@ -17,7 +18,6 @@ REPAIRS = {
     "control file": PACKAGE,
     "locale": "Install that locale there, then restart the member with `pgha restart`.",
     "time zone": "Run `pgha deploy`. If that lasts, reinstall tzdata there.",
-    UNKNOWN: "Open each database there, and look at `pgha logs`.",
 }
 COPY = "Copy it there from the primary, for the user postgres."
 
@@ -37,7 +37,11 @@ def unmet(node: Node, members: Sequence[PatroniMember]) -> dict[str, list[Unmet]
 
 def compare(found: Mapping[str, Sequence[Lack]], primary: str) -> dict[str, list[Unmet]]:
     """Leave out what fails on the primary, too: no failover would make it worse."""
-    shared = {each for each in found.get(primary, ()) if each.kind != UNKNOWN}
+    shared = {*found.get(primary, ())}
+    # Without the primary's whole list, what no host has would count against the replicas.
+    if primary not in found or any(each.kind == UNKNOWN for each in shared):
+        unknown = ((name, each) for name in found for each in found[name] if each.kind == UNKNOWN)
+        return {name: [_unmet(each)] for name, each in unknown}
     return {
         name: [_unmet(each) for each in own if each not in shared]
         for name, own in found.items()
@@ -46,10 +50,10 @@ def compare(found: Mapping[str, Sequence[Lack]], primary: str) -> dict[str, list
 
 
 def _unmet(lack: Lack) -> Unmet:
+    if lack.kind == UNKNOWN:
+        return Unmet("host", UNTESTED, lack.error, "Open each database there, and see `pgha logs`.")
     place = f" in {lack.database}" if lack.database else ""
     problem = f"{lack.object}{place} needs the {lack.kind} {lack.name}"
-    if lack.kind == UNKNOWN:
-        problem = "it could not try what all databases need"
     # The parameter in the error about a locale is only the one that has tried it.
     cause = "" if lack.kind in ("locale", "time zone") else f": {lack.error}"
     return Unmet("host", TAKE_OVER, problem + cause, REPAIRS.get(lack.kind, COPY))

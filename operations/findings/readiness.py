@@ -14,11 +14,13 @@ from operations import run
 from operations.findings import host_needs
 from operations.util import connection
 from operations.util.reading import read_if_up
+from operations.util.screen import tell
 from operations.util.wait import within
 from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.procedures import readiness
+from pgha.procedures.readiness import NOT_RUN
 from pgha.safety import PatroniMember
 from pgha.tasks import command
 from pgha.tls import PATRONI_CURL, ServiceIdentity
@@ -48,11 +50,13 @@ def requests(node: Node) -> list[Request]:
 
 
 def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[str]) -> list[str]:
-    """Return the candidates to which a switchover would work; raises ClusterError without one."""
+    """Return the best candidates for a switchover; raises ClusterError if none would work."""
     old = next(member.name for member in members if member.is_leader)
+    needs: readiness.Needs = {}
     found = dict[str, readiness.Needs]()
 
     def has_candidate() -> bool:
+        nonlocal needs
         needs, _ = _test(node, members, is_new=True)
         found.update({name: readiness.obstacles(needs, old, name) for name in candidates})
         return not all(found.values())
@@ -63,7 +67,11 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
             "\n  ".join([f"cannot switch over to {candidates[0]}", *problems]),
             f"{hint} `{command('switchover', force='yes')}` skips this test.",
         )
-    return [name for name in candidates if not found[name]]
+    doubts = readiness.doubts(needs)
+    for line in readiness.describe(doubts)[0]:
+        tell(f"Warning: {line}.")
+    ready = [name for name in candidates if not found[name]]
+    return [name for name in ready if name not in doubts] or ready
 
 
 def _test(
@@ -79,7 +87,7 @@ def _test(
     logins = [gevent.spawn(_log_in, node, each, tested, is_new) for each in others]
     lacking = host_needs.unmet(node, members) if is_new else {}
     results = {name: result for name, each in own.items() if (result := each.get()) is not None}
-    needs = {name: [*result.unmet] for name, result in results.items()}
+    needs = {name: [*results[name].unmet] if name in results else [NOT_RUN] for name in own}
     for name, unmet in (pair for each in logins for pair in each.get().items()):
         needs.setdefault(name, []).append(unmet)
     for name, lacks in lacking.items():

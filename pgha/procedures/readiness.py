@@ -9,12 +9,15 @@ from pgha.safety import PatroniMember, leader
 from pgha.text import listed, printable
 
 Needs = Mapping[str, Sequence[Unmet]]
-"""By member; one that was not tested is missing."""
+"""By member."""
 
 SHOWN = 4
+UNTESTED = "untested"  # in the place of a stage: there is no result
+NOT_RUN = Unmet("readiness", UNTESTED, "the test did not run there")
 EFFECTS = {
     TAKE_OVER: "could not take over", FOLLOW: "could not follow a new primary",
     RETURN: "could not return after a failover", ARCHIVE: "could not be backed up as the primary",
+    UNTESTED: "could not be tested",
 }  # fmt: skip
 
 
@@ -54,8 +57,6 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
         return Verdict("failed", f"not ready, {takes_over} without a replica", problems, hint)
     if not any(can(name, ARCHIVE) for name in candidates):
         return Verdict("failed", f"not ready, {takes_over} without backups", problems, hint)
-    if untested := [name for name in healthy if name not in needs]:
-        problems.append(f"the readiness test did not run on {listed(untested)}")
     if problems:
         return Verdict("warning", f"at risk, {takes_over}", problems, hint or DEPLOY)
     return Verdict("ok", f"ready, {takes_over}")
@@ -75,8 +76,12 @@ def obstacles(needs: Needs, old: str, new: str) -> dict[str, list[Unmet]]:
     """Return what a switchover would make worse. It loses no host, and needs no election."""
     lacking = {each.need for each in needs.get(old, ()) if each.stage == ARCHIVE}
     lacking |= {"clients"} & {each.need for each in needs.get(old, ())}
+    if NOT_RUN in needs.get(old, ()):
+        lacking.add("archive")  # the repository may be down for all members
 
     def matters(name: str, each: Unmet) -> bool:
+        if _is_doubt(each):
+            return False
         if name == new:
             is_known = each.need in ("quorum", "peers", *lacking)
             return each.need == "files" or (each.stage in (TAKE_OVER, ARCHIVE) and not is_known)
@@ -84,6 +89,16 @@ def obstacles(needs: Needs, old: str, new: str) -> dict[str, list[Unmet]]:
 
     found = {name: [each for each in own if matters(name, each)] for name, own in needs.items()}
     return {name: own for name, own in found.items() if own}
+
+
+def doubts(needs: Needs) -> dict[str, list[Unmet]]:
+    """Return the tests without a result. They are no evidence against a switchover."""
+    found = {name: [*filter(_is_doubt, own)] for name, own in needs.items()}
+    return {name: own for name, own in found.items() if own}
+
+
+def _is_doubt(unmet: Unmet) -> bool:
+    return unmet.stage == UNTESTED or unmet.need == "test"
 
 
 def describe(needs: Needs) -> tuple[list[str], str]:

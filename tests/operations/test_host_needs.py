@@ -14,6 +14,7 @@ import pytest
 from chaos.target import wait_until
 from facts.host_needs import HostLacks
 from operations.findings import host_needs
+from pgha.procedures import readiness
 from tests.support.local_facts import read
 from tests.support.local_postgres import BINARIES, Server, needs_postgres, temporary_home
 
@@ -32,7 +33,6 @@ printf '#!/bin/sh\\necho 1\\n' >rows; chmod 755 rows
 for name in aa bb cc; do cp -r /usr/lib/locale/C.utf8 /usr/lib/locale/$name.utf8; done
 cp /usr/share/zoneinfo/UTC /usr/share/zoneinfo/Own
 cp --remove-destination /usr/share/zoneinfo/UTC /usr/share/zoneinfo/Asia/Calcutta
-mkdir -p {{lib}}/plugins; cp {{lib}}/passwordcheck.so {{lib}}/plugins/own.so
 """
 OBJECTS = rf"""
 CREATE DATABASE swedish TEMPLATE template0 LOCALE 'aa.utf8';
@@ -40,7 +40,6 @@ CREATE TABLESPACE space LOCATION '{FILES}/space';
 CREATE ROLE reader LOGIN; ALTER ROLE reader SET lc_monetary = 'cc.utf8';
 ALTER ROLE reader SET timezone = 'Own'; ALTER ROLE reader SET timezone_abbreviations = 'India';
 ALTER ROLE reader SET session_preload_libraries = auth_delay, "auto_explain";
-ALTER ROLE reader SET local_preload_libraries = own;
 CREATE DATABASE "o'dd=";
 \connect -reuse-previous=on postgresql:///o%27dd%3D
 CREATE TABLE spaced TABLESPACE space AS SELECT 1;
@@ -89,7 +88,6 @@ ENTRIES = [
           "SHOW timezone_abbreviations", user="reader"),
     Entry("{lib}/auto_explain.so", "of role reader needs the module auto_explain", "SELECT 1",
           user="reader"),
-    Entry("{lib}/plugins/own.so", "of role reader needs the module own", "SELECT 1", user="reader"),
     Entry("{lib}/citext.so", "needs the library $libdir/citext", "SELECT 'a'::citext = 'A'"),
     Entry("{lib}/utf8_and_win.so", "needs the library $libdir/utf8_and_win",
           "SELECT convert_to('a', 'WIN1252')"),
@@ -241,7 +239,20 @@ def test_the_plugin_of_a_slot_is_named(hosts):
 def test_what_cannot_be_tried_is_unknown_also_if_the_primary_has_the_same_error(hosts):
     with hosts[0].without("/usr/lib/locale/aa.utf8"), hosts[1].without("/usr/lib/locale/aa.utf8"):
         found = host_needs.compare({"node1": hosts[0].lacks(), "node2": hosts[1].lacks()}, "node1")
-    assert [each.problem for each in found["node2"]] == [
-        "it could not try what all databases need:"
+    assert readiness.describe(found)[0] == [
+        "node1 and node2 could not be tested (host):"
         " database locale is incompatible with operating system"
     ]
+    assert not readiness.obstacles(found, "node1", "node2")
+
+
+def test_no_replica_is_blamed_while_the_primary_does_not_answer(hosts):
+    primary, replica = hosts
+    assert replica.lacks()  # such as libpq's optional files
+    primary.stop()
+    try:
+        found = host_needs.compare({"node1": primary.lacks(), "node2": replica.lacks()}, "node1")
+    finally:
+        primary.start()
+    assert [*found] == [*readiness.doubts(found)] == ["node1"]
+    assert host_needs.compare({"node2": replica.lacks()}, "node1") == {}

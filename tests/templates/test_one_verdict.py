@@ -12,7 +12,7 @@ import yaml
 from agents.findings import model, readiness
 from operations.monitoring import server
 from pgha.procedures import readiness_queries
-from pgha.procedures.readiness import verdict
+from pgha.procedures.readiness import NOT_RUN, verdict
 from pgha.safety import PatroniMember
 from tests.support.alerts import ALERTS, PROMTOOL
 from tests.support.clusters import cluster_with
@@ -38,7 +38,8 @@ def case(seed):
             "is_paused": is_paused,
         }  # fmt: skip
         series |= {f"patroni_{key}{labels}}}": int(value) for key, value in gauges.items()}
-        if random.random() < 0.85:  # otherwise, its test has not run
+        needs[name] = [NOT_RUN]
+        if random.random() < 0.85:
             needs[name] = [model.Unmet("", s, "") for s in model.STAGES if random.random() < chance]
             lines = re.findall(r"\n(pgha_failover_ready.*) (.)", readiness.metrics(needs[name]))
             series |= {key.replace("{", labels): int(value) for key, value in lines}

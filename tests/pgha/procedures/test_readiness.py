@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from agents.findings.model import ARCHIVE, FOLLOW, RETURN, TAKE_OVER, Unmet
-from pgha.procedures.readiness import obstacles, verdict
+from pgha.procedures.readiness import NOT_RUN, UNTESTED, obstacles, verdict
 from pgha.safety import PatroniMember
 
 MEMBERS = [
@@ -27,7 +27,7 @@ def needs(**stages):
         (needs(b=TAKE_OVER, c=TAKE_OVER), "failed", "no member could take over"),
         (needs(a=RETURN, b=FOLLOW, c=FOLLOW), "failed", "without a replica"),
         (needs(b=TAKE_OVER, c=ARCHIVE), "failed", "c would take over without backups"),
-        ({}, "warning", "at risk, b or c would take over"),
+        (needs(b=UNTESTED, c=UNTESTED), "warning", "at risk, b or c would take over"),
     ],
 )
 def test_the_verdict(lacking, level, summary):
@@ -52,6 +52,10 @@ def test_a_member_that_is_down_neither_takes_over_nor_follows():
         (needs(b=ARCHIVE), "b"),
         (needs(a=ARCHIVE, b=ARCHIVE), ""),
         (needs(a=TAKE_OVER, c=RETURN), ""),
+        (needs(a=UNTESTED, b=UNTESTED, c=UNTESTED), ""),
+        ({"a": [Unmet("test", RETURN, "")], "b": [Unmet("test", TAKE_OVER, "")]}, ""),
+        ({"a": [NOT_RUN], "b": [Unmet("archive", ARCHIVE, "")]}, ""),
+        ({"a": [NOT_RUN], "b": [Unmet("gate", TAKE_OVER, "")]}, "b"),
         ({"b": [Unmet("quorum", TAKE_OVER, "")], "a": [Unmet("", FOLLOW, "", peer="c")]}, ""),
     ],
 )
