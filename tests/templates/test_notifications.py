@@ -23,7 +23,8 @@ pytestmark = pytest.mark.slow
 Fault = Callable[[Metrics], None]
 KINDS = ("email", "slack", "pagerduty")
 NO_REPOSITORY = "it cannot reach a repository: unable to connect"
-FULL = "/data on {} has less than 5 % left"
+FULL = "/data on {} is full"
+ALMOST_FULL = "/data on {} has less than 5 % left"
 BLOCKED = "node2 may lack commits"
 
 
@@ -130,6 +131,10 @@ def becomes(host: str, role: str) -> Fault:
     return lambda m: m.role(host, role, 180)
 
 
+def stopped(host: str, job: str) -> Fault:
+    return lambda m: m.set("up", host, 0, 0, job=job)
+
+
 class Case(NamedTuple):
     """Faults in a cluster, and the first lines of its critical notifications and its warnings."""
 
@@ -208,11 +213,23 @@ TWO_FAULTS = {
     ),
     "and-crash": Case(
         {}, [almost_full("node3"), becomes("node3", "stopped")],
-        [FULL.format("node3"), "PostgreSQL on node3 does not run"],
+        [ALMOST_FULL.format("node3"), "PostgreSQL on node3 does not run"],
     ),
     "and-damage": Case(
         {}, [almost_full("pgbackrest"), damaged_backup],
-        [FULL.format("pgbackrest"), "The backup check pgha-check@verify on pgbackrest has failed"],
+        [ALMOST_FULL.format("pgbackrest"),
+         "The backup check pgha-check@verify on pgbackrest has failed"],
+    ),
+    "and-last-standby": Case(
+        TWO, [almost_full("node2"), becomes("node2", "waiting")],
+        [ALMOST_FULL.format("node2"), "The next failover would not work",
+         "There is no synchronous standby"],
+        ("node2 receives no changes from the primary",),
+    ),
+    "and-proxy": Case(
+        {}, [full("haproxy"), stopped("haproxy", "haproxy"), stopped("haproxy", "pgbouncer")],
+        [FULL.format("haproxy"), "haproxy on haproxy does not answer",
+         "PgBouncer on haproxy does not answer"],
     ),
 }  # fmt: skip
 CASES = ONE_FAULT | TWO_FAULTS
@@ -290,6 +307,17 @@ def test_a_disk_that_is_almost_full_is_not_also_said_to_fill_up(tmp_path: Path) 
     ]
     lines = ["DiskAlmostFull /a (shop)", "DiskFillsUp /b (shop)"]
     assert alertmanager.first_lines("email", alerts, tmp_path) == lines
+
+
+def test_a_disk_that_was_reported_is_reported_again_when_it_is_full(tmp_path: Path) -> None:
+    m = Metrics(cluster_with(monitoring_networks=["10.2.0.0/24"]), minutes=9)
+    almost_full("node1")(m)
+    m.set("node_filesystem_avail_bytes", "node1", 8e6, 360, **DISK)
+    fired = outages.alerts([m], server.alerts(m.cluster), tmp_path)
+    assert {each.summary: each.end for each in fired} == {
+        ALMOST_FULL.format("node1"): 540,
+        FULL.format("node1"): 540,
+    }
 
 
 @pytest.mark.parametrize(("seconds", "alerts"), [(240, []), (330, ["DiskAlmostFull"])])
