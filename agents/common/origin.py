@@ -9,33 +9,50 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
+from . import files
+
 # PostgreSQL renames the label of a backup when its recovery begins, and never reads it again.
 LABEL = "backup_label.old"
-# Has the primary's position from the time when this data was restored, such as 0/5000028.
+# Has a primary's position and timeline from after this data was restored, such as "0/5000028 3".
 GOAL = "pgha-catch-up"
 # Exists while pg_rewind runs. It is a FIFO, since pg_rewind would remove any regular file.
 REWINDING = "pgha-rewinding"
 LSN = r"([0-9A-F]+)/([0-9A-F]+)"
 
+Goal = tuple[int, int]
+"""A timeline, and a position on it."""
+NO_WAL: Goal = (0, 0)
 
-def goal(label: str, stored: str) -> int | None:
+
+def goal(label: str, stored: str) -> Goal | None:
     """Return how much WAL a member needs to have all that it has confirmed; None if unknown.
 
     + label, stored: the contents of LABEL and GOAL
     """
-    # pg_rewind writes no such line. It and pg_basebackup copy all WAL that the primary has.
-    if not re.search(r"LABEL: (?!pg_basebackup).", label):
-        return 0
-    start, end = re.search(LSN, label), re.match(LSN, stored)
-    # A goal from before the start of the backup was in that backup, and belongs to other data.
-    if start and end and lsn(*end.groups()) > lsn(*start.groups()):
-        return lsn(*end.groups())
-    return None
+    # pg_rewind and pg_basebackup copy all WAL of their source. pg_rewind writes no line LABEL, and
+    # its source is a primary. That of pg_basebackup can be a candidate, which may lack commits.
+    is_from_replica = "BACKUP FROM: standby" in label
+    if "LABEL: " not in label or ("LABEL: pg_basebackup" in label and not is_from_replica):
+        return NO_WAL
+    start = re.search(LSN, label)
+    end = re.match(rf"{LSN} ?(\d*)", stored)  # version 0.5 has stored no timeline
+    if not (start and end):
+        return None
+    position = lsn(end[1], end[2])
+    # The backup may have brought along the goal of other data. In a backup of the primary, that
+    # goal lies before the start. A backup of a replica starts at an old checkpoint, though.
+    is_own = stored.endswith(label) if is_from_replica else position > lsn(start[1], start[2])
+    return (int(end[3] or 0), position) if is_own else None
 
 
-def goal_of(data: Path) -> int | None:
+def goal_of(data: Path) -> Goal | None:
     label = _read(data / LABEL)
-    return goal(label, _read(data / GOAL)) if label else 0
+    return goal(label, _read(data / GOAL)) if label else NO_WAL
+
+
+def store_goal(data: Path, timeline: int, position: int) -> None:
+    """Write GOAL, followed by the label of the data that it belongs to."""
+    files.replace(data / GOAL, f"{lsn_text(position)} {timeline}\n{_read(data / LABEL)}")
 
 
 def is_half_rewound(data: Path) -> bool:

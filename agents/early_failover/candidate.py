@@ -44,12 +44,12 @@ def observe(settings: Settings, keys: Keys, is_thorough: bool = False) -> Candid
         return Candidate(settings.name, None, members)
     followers = {}
     if received:
-        for name, lsn in _followers(settings, keys).items():
+        for name, lsn in _followers(settings, keys, position.timeline).items():
             followers[name] = position if lsn <= int(received) else position._replace(lsn=lsn)
     return Candidate(settings.name, position, members, 0, followers)
 
 
-def _followers(settings: Settings, keys: Keys) -> dict[str, int]:
+def _followers(settings: Settings, keys: Keys, timeline: int) -> dict[str, int]:
     """Return how much WAL the members have that stream from here, and have not reported."""
     followers, postgres = {}, settings.postgres
     for row in (postgres.query(STREAMING) or "").splitlines():
@@ -58,7 +58,7 @@ def _followers(settings: Settings, keys: Keys) -> dict[str, int]:
         if is_silent and (answer := postgres.query(CONFIRMED, address, settings.remote_login)):
             lsn, *files = answer.split("|")
             goal = origin.goal(*(bytes.fromhex(each).decode(errors="replace") for each in files))
-            if goal is not None and int(lsn) >= goal:
+            if goal is not None and timeline >= goal[0] and int(lsn) >= goal[1]:
                 followers[name] = int(lsn)
     return followers
 

@@ -100,6 +100,18 @@ def is_settled(keys: Keys) -> bool:
     return is_recorded and keys[PRIMARY].revision > keys[LOCK].revision
 
 
+def primary_position(keys: Keys) -> Position | None:
+    """Return how far the primary has come; None while the lock's holder may be a mere candidate."""
+    leader = keys.member(keys.leader)
+    is_promoted = leader.get("role") in ("primary", "standby_leader")
+    lsn = integer(leader.get("xlog_location"))
+    if not (is_settled(keys) and is_promoted and lsn):
+        return None
+    # After a freeze, the record is more recent than what Patroni has published.
+    published = Position(keys.timeline(keys.leader), lsn)
+    return max(published, last_primary(keys).position or published)
+
+
 def is_overtaken(keys: Keys, name: str, timeline: int) -> bool:
     """Return whether the record has left a primary on this timeline behind.
 

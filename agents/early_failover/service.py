@@ -14,9 +14,9 @@ from pathlib import Path
 from select import select
 from threading import Event, Thread
 
-from ..common import files, origin
+from ..common import origin
 from ..common.etcd import EtcdError
-from ..common.keys import LOCK, Key, Keys, integer
+from ..common.keys import LOCK, Key, Keys
 from ..common.mounts import restart_after_change
 from . import (
     cancels,
@@ -176,12 +176,11 @@ class Service:
             self.candidate = self.candidate or candidate.observe(self.settings, keys)
 
     def supply_goal(self, keys: Keys) -> None:
-        """Store the primary's position in data that pgha-create-replica has not restored."""
+        """Store the primary's position in data that has got none from pgha-create-replica."""
         data = self.settings.postgres.data_dir
         is_running = keys.member(self.settings.name).get("state") == "running"
-        if gate.is_settled(keys) and is_running and origin.goal_of(data) is None:
-            position = integer(keys.member(keys.leader).get("xlog_location"))
-            files.replace(data / origin.GOAL, origin.lsn_text(position) + "\n")
+        if is_running and origin.goal_of(data) is None and (goal := gate.primary_position(keys)):
+            origin.store_goal(data, goal.timeline, goal.lsn)
 
     def answer(self, keys: Keys, client: socket.socket, waited: float) -> None:
         """Give pre_promote its verdict, as soon as there is one."""

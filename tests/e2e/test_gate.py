@@ -193,6 +193,42 @@ def test_a_replica_that_was_re_created_without_its_service_counts(members) -> No
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("method", ["pgBackRest", "pg_basebackup"])
+def test_a_replica_that_is_re_created_from_a_candidate_does_not_vouch_for_it(members, method):
+    primary, behind, emptied = members
+    take(steps.isolate_from_primary, behind)
+    insert(1)
+    if method == "pg_basebackup":
+        bed.on("pgbackrest", "systemctl stop ssh")
+    try:
+        frozen = f"{steps.KEEP_FROZEN} kill -STOP {steps.PATRONI}"
+        bed.on(emptied, f"{frozen}; pkill -KILL -x postgres; rm -rf /data/pgdata/*")
+        take(CUT_POWER, primary)
+        take(steps.in_order(steps.THAW, steps.RECONNECT), emptied, behind)
+
+        def has_outcome() -> bool:
+            failover = f"patronictl failover --candidate {behind} --force"
+            bed.on(behind, f"timeout 5 {failover}", check=False)
+            label = bed.on(emptied, "cat /data/pgdata/backup_label.old", check=False)
+            return is_primary(behind) or (method in label and is_refused(behind, emptied))
+
+        bed.wait_until("a verdict", has_outcome, deadlines.REJOIN)
+        assert not is_primary(behind)
+    finally:
+        bed.on("pgbackrest", "systemctl start ssh")
+    take(steps.power("start"), primary)
+    bed.wait_until("its return", bed.TARGET.is_healthy, deadlines.REJOIN)
+    assert orders(bed.primary()) == [1]
+
+
+def is_refused(candidate: str, follower: str) -> bool:
+    """Return whether the gate has refused a candidate since another member has started."""
+    started = bed.on(follower, "stat -c %Y /data/pgdata/postmaster.opts", check=False)
+    log = f"journalctl -q -u patroni --since @{int(started or time.time()) + 3}"
+    return bool(bed.on(candidate, f"{log} | grep 'promotion refused'", check=False))
+
+
+@pytest.mark.long
 def test_with_patronis_other_synchronous_mode_its_standby_takes_over(members) -> None:
     primary, *replicas = members
     change = "edit-config --force -s synchronous_mode="

@@ -25,7 +25,7 @@ class Member:
 
     def __init__(self, folder: Path) -> None:
         self.folder, self.log = folder, folder / "log"
-        self.fake("psql", f"{RUNNING}|1|0/5000028|")
+        self.set_source("0/5000028")
         self.set_archived(RUNNING)
         self.fake("curl", '{"ttl": 20}')
         text = files.render(
@@ -47,6 +47,17 @@ class Member:
             f"#!/bin/sh\necho \"{name} $*\" >>{self.log}\necho '{output}'\nexit {status}\n"
         )
         program.chmod(0o755)
+
+    def set_source(self, position: str, is_in_recovery: bool = False) -> None:
+        """Let psql answer for the member that holds the lock."""
+        (self.folder / "psql").write_text(f"""#!/bin/sh
+echo "psql $*" >>{self.log}
+for argument; do case $argument in
+    IDENTIFY_SYSTEM) echo '{RUNNING}|1|{position}|' ;;
+    'SHOW in_hot_standby') echo {"on" if is_in_recovery else "off"} ;;
+esac; done
+""")
+        (self.folder / "psql").chmod(0o755)
 
     def set_archived(self, *systems: str) -> None:
         """Let the repository hold these database systems, from old to new."""
@@ -75,14 +86,16 @@ def test_replica_is_restored_from_the_repository(member: Member) -> None:
     assert member.create().returncode == 0
     assert member.is_restored
     query = "psql -XAtq -d dbname=postgres user=replicator host=10.0.0.11 replication=true"
-    assert member.log.read_text().startswith(f"{query} -c IDENTIFY_SYSTEM\n")
+    assert member.log.read_text().startswith(f"{query} -c ")
     assert (member.folder / "patroni.dynamic.json").read_text() == '{"ttl": 20}\n'
 
 
-def test_the_restored_data_has_the_position_of_the_primary(member: Member) -> None:
+@pytest.mark.parametrize(("is_in_recovery", "goal"), [(False, (1, 0x5000028)), (True, None)])
+def test_only_the_position_of_a_primary_becomes_the_goal(member, is_in_recovery, goal) -> None:
+    member.set_source("0/5000028", is_in_recovery)
     assert member.create().returncode == 0
     (member.folder / origin.LABEL).write_text("START WAL LOCATION: 0/3000028\nLABEL: pgBackRest")
-    assert origin.goal_of(member.folder) == 0x5000028
+    assert origin.goal_of(member.folder) == goal
 
 
 def test_a_replica_keeps_the_old_configuration_if_patroni_does_not_answer(member: Member) -> None:
