@@ -8,6 +8,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from agents.findings.memory import HostMemory
+from agents.findings.trial import OPEN_FILES
 from facts import Fact
 from facts.host import MEMORY
 from pgha.systems.logs import Cause, last_cause
@@ -30,7 +31,7 @@ SECONDS = 60
 # systemd removes the instance and its files, even if the connection is lost.
 _UNIT = (
     "systemd-run --quiet --wait --collect -p User=postgres -p PrivateTmp=yes"
-    f" -p KillSignal=SIGQUIT -p RuntimeMaxSec={SECONDS}"
+    f" -p KillSignal=SIGQUIT -p RuntimeMaxSec={SECONDS} -p LimitNOFILE={OPEN_FILES}"
 )
 # With --pipe, SELinux would have to let systemd use sshd's pipes: Enterprise Linux 10 does not.
 _RUN = (

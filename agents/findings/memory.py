@@ -31,13 +31,20 @@ class Shortage(NamedTuple):
 
 
 def shortage(
-    host: str, memory: HostMemory, needed_mib: int, needed_pages: int, huge_pages: str
+    host: str,
+    memory: HostMemory,
+    needed_mib: int,
+    needed_pages: int,
+    huge_pages: str,
+    size: str = "0",
 ) -> Shortage | None:
     """Return what a host lacks.
 
     + needed_mib, needed_pages: shared_memory_size and shared_memory_size_in_huge_pages
-    + huge_pages: the parameter of this name
+    + huge_pages, size: the parameters huge_pages and huge_page_size
     """
+    if huge_pages == "on" and size != "0":  # the host's number only counts the default size
+        return None
     if huge_pages != "off" and needed_pages <= memory.huge_pages:
         return None
     if huge_pages == "on":

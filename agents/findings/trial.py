@@ -7,8 +7,10 @@ its recovery ends at the missing pg_wal. With initdb, this would take ten times 
 
 import os
 import re
+import resource
 import shutil
 import subprocess
+import threading
 import time
 from functools import lru_cache
 from pathlib import Path
@@ -18,6 +20,7 @@ from .memory import HostMemory, shortage
 from .model import Finding, Settings
 
 SECONDS = 20
+OPEN_FILES = 65536  # as in Patroni's unit. With io_uring, PostgreSQL opens one for each process.
 # The service asks every minute, and a trial takes 0.15 s of CPU time.
 VALID_SECONDS = 600
 SUBJECT = "the next start"
@@ -84,14 +87,14 @@ class Trial:
 
     def run(self) -> None:
         self._prepare()
+        _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(OPEN_FILES, most), most))
         # For this value, PostgreSQL loads its libraries, but allocates nothing yet.
         self._require_memory(int(self._value("shared_memory_size")))
-        if libraries := self._value("session_preload_libraries"):
-            self._value("shared_memory_size", shared_preload_libraries=libraries)
         if self._value("logging_collector") == "on":
             self._require_log_directory(self.data / self._value("log_directory"))
         # Without TCP, the port only names the socket. No server has one below 1024.
-        done = self._postgres(**ISOLATED, port=str(1 + os.getpid() % 1023))
+        done = self._postgres(**ISOLATED, port=str(1 + threading.get_native_id() % 1023))
         if PASSED not in done.stderr:
             raise Refusal(_reason(done.stderr))
 
@@ -119,15 +122,16 @@ class Trial:
         huge_pages, memory = self._value("huge_pages"), HostMemory.here()
         is_asked = huge_pages == "on" or memory.huge_pages
         pages = int(self._value("shared_memory_size_in_huge_pages")) if is_asked else 1
-        if found := shortage("this host", memory, needed_mib, pages, huge_pages):
+        size = self._value("huge_page_size") if huge_pages == "on" else "0"
+        if found := shortage("this host", memory, needed_mib, pages, huge_pages, size):
             raise Refusal(found.problem)
 
     def _require_log_directory(self, path: Path) -> None:
         if not os.access(path if path.exists() else path.parent, os.W_OK | os.X_OK):
             raise Refusal(f"it cannot write to its log_directory {path}")
 
-    def _value(self, name: str, **parameters: str) -> str:
-        done = self._postgres("-C", name, log_destination="stderr", **parameters)
+    def _value(self, name: str) -> str:
+        done = self._postgres("-C", name, log_destination="stderr")
         if done.returncode:
             raise Refusal(_reason(done.stderr))
         return done.stdout.strip()

@@ -5,6 +5,8 @@ import sys
 
 import pytest
 
+from agents.findings.memory import HostMemory, shortage
+from agents.findings.trial import OPEN_FILES
 from tests.support.clusters import ROOT
 from tests.support.local_postgres import needs_postgres, running_server
 
@@ -29,7 +31,6 @@ EDITS = [
     (BASE, "lc_time = 'xx_XX'", "xx_XX"),
     (AUTO, """shared_preload_libraries = '"$libdir/gone", auto_explain'""", "$libdir/gone"),
     (AUTO, "shared_preload_libraries = 'pg_stat_statements, pg_prewarm'", ""),
-    (AUTO, "session_preload_libraries = 'gone'", 'could not access file "gone"'),
     (AUTO, "session_preload_libraries = 'auto_explain'", ""),
     (AUTO, "ssl = on", "server.crt"),
     (AUTO, "shared_buffers = 7TB", "MiB of shared memory"),
@@ -59,8 +60,8 @@ def server():
         yield server
 
 
-def trial(server) -> str:
-    command = [sys.executable, "-c", TRIAL, server.data]
+def trial(server, program: str = TRIAL) -> str:
+    command = [sys.executable, "-c", program, server.data]
     return subprocess.check_output(command, cwd=ROOT, text=True).strip()
 
 
@@ -115,3 +116,29 @@ for line in ("", "", "work_mem = much\\n", ""):
     finally:
         (server.data / AUTO).write_text(before)
     assert output.decode().split() == ["False", "1", "False", "1", "True", "2", "True", "3"]
+
+
+def test_huge_pages_of_another_size_are_not_compared_with_the_default_ones():
+    host = HostMemory(total_mib=8192, commit_limit_mib=None, huge_pages=0)
+    assert shortage("node1", host, 1100, 2, "on", "1GB") is None
+    assert shortage("node1", host, 1100, 550, "on", "0")
+
+
+def test_the_trial_may_open_as_many_files_as_patroni(server):
+    unit = (ROOT / "templates/patroni/service.conf.j2").read_text()
+    assert f"LimitNOFILE={OPEN_FILES}\n" in unit
+    limited = "import resource; resource.setrlimit(resource.RLIMIT_NOFILE, (32, 4096))"
+    assert trial(server, limited + TRIAL) == ""
+
+
+def test_trials_in_several_threads_do_not_meet(server):
+    program = f"""{TRIAL}
+settings = model.Settings(sys.argv[1], "", 0, "", 0, {{}}, {{}}, {{}})
+ports, run = set(), trial.Trial._postgres
+trial.Trial._postgres = lambda *words, **more: ports.add(more.get("port")) or run(*words, **more)
+trial._require_start.cache_clear()
+thread = trial.threading.Thread(target=trial.error, args=[settings])
+trial.error(settings); trial._require_start.cache_clear(); thread.start(); thread.join()
+print(len(ports - {{None}}))
+"""
+    assert trial(server, program) == "2"
