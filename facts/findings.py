@@ -38,7 +38,7 @@ class MemberFindings(Fact[Report | None]):
 
 
 class StartError(Fact[str | None]):
-    """Return why PostgreSQL would not start, or "". None if no deploy has installed that trial."""
+    """Return why PostgreSQL would not start, or "". None if that trial is missing or broken."""
 
     @override
     def command(self) -> StringCommand:
@@ -48,7 +48,7 @@ class StartError(Fact[str | None]):
 
     @override
     def process(self, output: list[str]) -> str | None:
-        if output[0].startswith("Usage: "):
+        if output[0].startswith(("Usage: ", "Traceback ")):
             return None
         return "" if output[-1] == "starts" else output[-1]
 

@@ -19,7 +19,7 @@ from pyinfra.api import FactBase
 
 from facts.patroni import PatroniStatus
 from facts.pgbouncer import Backends, PoolAction, PoolerRows
-from operations import operation
+from operations import guards, operation
 from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT, console
 from operations.util.reading import read_if_up
 from operations.util.run_state import per_run
@@ -113,7 +113,7 @@ def away_from(
         if unpaused:
             problem = f"could not pause the pools on {listed(unpaused)}"
             if must_pause or time.monotonic() - began >= DRAIN_SECONDS:
-                raise ClusterError(
+                guards.refuse(
                     f"did not switch over or restart {member.name}: {problem}",
                     f"No transaction may stay open for more than {DRAIN_SECONDS} s. Look at"
                     " `journalctl -u pgha-pause-pools` there, and try again.",
@@ -172,7 +172,7 @@ def _wait_for_transactions(node: Node, member: str, seconds: int) -> None:
     tell(f"Waiting up to {seconds} s for pooled transactions on {member}.")
     if not within(lambda: not _old(node, member), seconds) and (old := _old(node, member)):
         role, database, pid = (printable(old[0][key]) for key in ("user", "database", "remote_pid"))
-        raise ClusterError(
+        guards.refuse(
             f"did not switch over or restart {member}: a pooled transaction of {role} in {database}"
             f" is still open after {seconds} s",
             f"Run this again when it has ended. `{command('top')} {member}` shows it, and"

@@ -14,6 +14,7 @@ from typing import Any, Literal, get_args, get_origin
 import click
 from pyinfra import logger
 from pyinfra.api.exceptions import PyinfraError
+from pyinfra.context import ctx_inventory
 from typing_extensions import override
 
 from operations import sessions
@@ -194,13 +195,15 @@ def program() -> str:
     return shlex.join([name, *(["-c", cluster] if cluster else [])])
 
 
-def enter(task: str, confirms: bool = False) -> Cluster:
-    """Return this cluster, if a task without a script may begin."""
+def enter(task: str, confirms: bool = False, **data: object) -> Cluster:
+    """Return this cluster, if a task without a script may begin. `data` has its options."""
     logger.addHandler(LastErrors())
     if TASKS[task].runs_in != ANY:  # the others, such as psql, print all that their program does
         with suppress(OSError):  # a full disk here must not prevent a backup
             log.start(inventory(), task)
-    return sessions.enter(inventory(), task, confirms)
+    cluster = sessions.enter(inventory(), task, confirms)
+    ctx_inventory.get().get_override_data().update(data)
+    return cluster
 
 
 def host(name: str) -> str:

@@ -152,7 +152,11 @@ def start(member: Member) -> Found:
         yield Unmet("start", RETURN, f"Patroni cannot read {member.expected['patroni_config']}")
     if error := error_of("systemctl", "is-enabled", "patroni"):
         yield Unmet("start", RETURN, f"Patroni would not start after a reboot: {error}")
-    if error := trial.error(member.settings):
+    error = trial.error(member.settings)
+    if error.startswith(trial.UNDECIDED):
+        problem = f"it is unknown whether PostgreSQL would start: {error}"
+        yield Unmet("test", RETURN, problem, f"Look at `pgha logs {member.name}`.")
+    elif error:
         yield Unmet("start", RETURN, f"PostgreSQL would not start: {error}", trial.REPAIR)
 
 

@@ -18,6 +18,7 @@ from tempfile import TemporaryDirectory
 
 from .memory import HostMemory, shortage
 from .model import Finding, Settings
+from .postgres import unreadable
 
 SECONDS = 20
 OPEN_FILES = 65536  # as in Patroni's unit. With io_uring, PostgreSQL opens one for each process.
@@ -26,6 +27,11 @@ VALID_SECONDS = 600
 SUBJECT = "the next start"
 REPAIR = "Correct that there: see `ALTER SYSTEM RESET`, and the *.conf in its data directory."
 PASSED = 'required WAL directory "pg_wal" does not exist'
+UNDECIDED = "its trial"  # the start of an error that says nothing about the real server
+# The trial competes with the running server for these, and a stop may free them.
+EXHAUSTED = re.compile(
+    "No space left|Disk quota|Cannot allocate|out of memory|temporarily unavailable|open files in"
+)
 # Nothing of the running server is shared: not its address, its log or its large memory.
 ISOLATED = {
     "listen_addresses": "", "external_pid_file": "trial.pid", "logging_collector": "off",
@@ -42,16 +48,16 @@ class Refusal(Exception):
 
 
 def error(settings: Settings) -> str:
-    """Return why PostgreSQL would not start, or ""."""
+    """Return why PostgreSQL would not start, or "". See UNDECIDED."""
     data = Path(settings.data_dir)
     try:
         _require_start(data, _changes(data), time.monotonic() // VALID_SECONDS)
     except Refusal as refusal:
         return re.sub(r"(?<=PGSQL\.)\d+", str(settings.port), str(refusal))
     except subprocess.TimeoutExpired:
-        return f"its trial did not end within {SECONDS} s"
+        return f"{UNDECIDED} did not end within {SECONDS} s"
     except OSError as failure:
-        return f"its trial has failed: {failure.strerror}: {failure.filename}"
+        return f"{UNDECIDED} has failed: {failure.strerror}: {failure.filename}"
     return ""
 
 
@@ -76,6 +82,8 @@ def _changes(data: Path) -> tuple[int, ...]:
 def findings(settings: Settings) -> list[Finding]:
     if not (reason := error(settings)):
         return []
+    if reason.startswith(UNDECIDED):
+        return [unreadable("configuration", "", reason)._replace(subject=SUBJECT)]
     problem = f"PostgreSQL would not start again: {reason}"
     return [Finding("configuration", "invalid_file", "warning", SUBJECT, problem, REPAIR)]
 
@@ -153,6 +161,8 @@ def _reason(messages: str) -> str:
     fatal = next((number for number, (level, _) in enumerate(lines) if level != "LOG"), None)
     if fatal is None:
         return messages.strip().rpartition("\n")[2] or "it ends without a message"
+    if EXHAUSTED.search(lines[fatal][1]):
+        return f"{UNDECIDED} has failed: {lines[fatal][1]}"
     is_summary = fatal and re.search("contains errors|could not load .*conf", lines[fatal][1])
     texts = [text for _, text in lines[fatal - 1 if is_summary else fatal : fatal + 1]]
     return "; ".join(texts)

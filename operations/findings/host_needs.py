@@ -12,8 +12,9 @@ from pgha.procedures.readiness import UNTESTED
 from pgha.safety import PatroniMember, promotable
 
 PACKAGE = "Add its package to postgresql_packages, and deploy."
+REPLACED = 'If an upgrade has replaced it, see "Install minor releases" in docs/upgrades.md.'
 REPAIRS = {
-    "library": PACKAGE,
+    "library": f"{PACKAGE} {REPLACED}",
     "module": PACKAGE,
     "control file": PACKAGE,
     "locale": "Install that locale there, then restart the member with `pgha restart`.",

@@ -10,19 +10,17 @@ from agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
 from agents.findings.needs import NETWORK
 from facts.readiness import FailedLogins, UnmetNeeds
 from facts.together import Request
-from operations import run
+from operations import guards, run
 from operations.findings import host_needs
 from operations.util import connection
 from operations.util.reading import read_if_up
 from operations.util.screen import tell
 from operations.util.wait import within
 from pgha.cluster import Node
-from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.procedures import readiness
 from pgha.procedures.readiness import NOT_RUN
 from pgha.safety import PatroniMember
-from pgha.tasks import command
 from pgha.tls import PATRONI_CURL, ServiceIdentity
 
 PATIENT_SECONDS = 15  # for a member that has just started
@@ -50,7 +48,7 @@ def requests(node: Node) -> list[Request]:
 
 
 def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[str]) -> list[str]:
-    """Return the best candidates for a switchover; raises ClusterError if none would work."""
+    """Return the best candidates for a switchover. Refuse to go on if none would work."""
     old = next(member.name for member in members if member.is_leader)
     needs: readiness.Needs = {}
     found = dict[str, readiness.Needs]()
@@ -63,14 +61,11 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
 
     if not within(has_candidate, PATIENT_SECONDS):
         problems, hint = readiness.describe(found[candidates[0]])
-        raise ClusterError(
-            "\n  ".join([f"cannot switch over to {candidates[0]}", *problems]),
-            f"{hint} `{command('switchover', force='yes')}` skips this test.",
-        )
+        guards.refuse("\n  ".join([f"cannot switch over to {candidates[0]}", *problems]), hint)
     doubts = readiness.doubts(needs)
     for line in readiness.describe(doubts)[0]:
         tell(f"Warning: {line}.")
-    ready = [name for name in candidates if not found[name]]
+    ready = [name for name in candidates if not found[name]] or [candidates[0]]
     return [name for name in ready if name not in doubts] or ready
 
 

@@ -1,20 +1,22 @@
 """Stop PostgreSQL only if it would start again. agents/findings/trial.py finds that out."""
 
-from agents.findings.trial import REPAIR
+from agents.findings.trial import REPAIR, UNDECIDED
 from facts.findings import StartError
+from operations import guards
 from operations.util.reading import read_if_up
 from operations.util.screen import tell
-from pgha.errors import ClusterError
 from pgha.tasks import command
 from pgha.text import printable
 
 
 def require(*members: str) -> None:
-    """Raise ClusterError if PostgreSQL would not start on one of these running members."""
+    """Refuse to go on if PostgreSQL would not start on one of these running members."""
     for name in members:
         error = read_if_up(StartError, name, fresh=True)
         if error is None:
             tell(f"Warning: {name} cannot try whether it would start. Run `{command('deploy')}`.")
+        elif error.startswith(UNDECIDED):
+            tell(f"Warning: it is unknown whether {name} would start again: {printable(error)}.")
         elif error:
             problem = f"cannot stop PostgreSQL on {name}, which would not start again"
-            raise ClusterError(f"{problem}: {printable(error)}", REPAIR)
+            guards.refuse(f"{problem}: {printable(error)}", REPAIR)

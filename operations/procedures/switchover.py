@@ -15,7 +15,7 @@ from agents.common.keys import SWITCHOVER
 from agents.site_guard.protocol import Site
 from facts.etcd import EtcdValue
 from facts.patroni import PatroniConfig
-from operations import Commands, haproxy, operation, pools, postgresql, preflight, run
+from operations import Commands, guards, haproxy, operation, pools, postgresql, preflight, run
 from operations.findings import readiness
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
@@ -76,6 +76,10 @@ def announce(node: Node) -> None:
     """Continue without the members that are down, and warn of what the switchover costs."""
     members = preflight.survey().members
     run.absent.update(member.name for member in members if member.state == "unreachable")
+    for member in promotable(members):
+        if not member.is_healthy and member.name not in (*run.absent, run.options().candidate):
+            guards.refuse(f"cannot switch over: {member.name} is not streaming", LOOK_HINT)
+            run.absent.add(member.name)
     old = preflight.survey().primary
     if warning := without_copy(members, old, node.cluster.general.durability):
         warn(f"The old primary restarts as a replica. {warning}")

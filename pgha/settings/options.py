@@ -65,6 +65,11 @@ class Options(Component, prefix=""):
         title="Do not wait for the old primary, such as for its checkpoint. All its sessions end.",
         description="yes, or leave it out",
     )
+    anyway: Literal["yes"] | None = Field(
+        None,
+        title="Go on although a test predicts trouble. What could lose data is still refused.",
+        description="yes, or leave it out",
+    )
     secrets: str | None = Field(None, description="names of passwords, separated by commas")
     role: str | None = Field(None, description="the name of a role")
     secret: str | None = Field(None, description="the name of a secret")

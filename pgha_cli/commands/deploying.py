@@ -99,6 +99,7 @@ def plan(
 
 @command(HEADING)
 @_add_deploy_options
+@options("anyway")
 @click.option("-y", "--yes", is_flag=True, help="Do not ask, even if sessions end.")
 @ONLY_CLUSTER
 def deploy(

@@ -139,9 +139,9 @@ def try_migration(
 
 @command(HEADING)
 @click.argument("name", metavar="[HOST]", required=False)
-@options("force")
+@options("force", "anyway")
 @YES
-def switchover(name: str | None, force: str | None, yes: bool) -> None:
+def switchover(name: str | None, yes: bool, **data: str | None) -> None:
     """Move the primary to another host.
 
     By default, that is the replica with the least lag. Clients of the pooled port see no error.
@@ -151,7 +151,7 @@ def switchover(name: str | None, force: str | None, yes: bool) -> None:
         pgha switchover
         pgha switchover node2
     """
-    run("switchover", {"candidate": name and host(name), "force": force}, confirms=not yes)
+    run("switchover", {"candidate": name and host(name), **data}, confirms=not yes)
 
 
 @command(HEADING)
@@ -173,14 +173,15 @@ def failover(name: str | None, preview: bool, confirm: str | None) -> None:
 
 @command(HEADING, "restart")
 @click.argument("name", metavar="HOST")
+@options("anyway")
 @YES
-def restart_member(name: str, yes: bool) -> None:
+def restart_member(name: str, yes: bool, **data: str | None) -> None:
     """Restart PostgreSQL on a host. It asks first if that is the primary or the last replica.
 
     \b
         pgha restart node2
     """
-    restart(enter("restart", not yes), host(name))
+    restart(enter("restart", not yes, **data), host(name))
 
 
 @command(HEADING, "reinit")

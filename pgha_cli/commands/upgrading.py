@@ -19,7 +19,7 @@ HEADING = "Upgrade"
 @click.option("--keep", is_flag=True, help="Keep a major upgrade, and give up its undo.")
 @click.option("--undo", is_flag=True, help="Undo a major upgrade, and discard all later commits.")
 @EXCLUDE
-@options("max_transaction_seconds", "confirm")
+@options("max_transaction_seconds", "anyway", "confirm")
 @YES
 def upgrade(preview: bool, exclude: Sequence[str], yes: bool, **data: Any) -> None:
     """Install minor releases, or upgrade PostgreSQL's major version.
@@ -47,7 +47,7 @@ def upgrade(preview: bool, exclude: Sequence[str], yes: bool, **data: Any) -> No
 
 @command(HEADING)
 @click.argument("name", metavar="HOST")
-@options("max_transaction_seconds")
+@options("max_transaction_seconds", "anyway")
 @YES
 def reboot(name: str, yes: bool, **data: Any) -> None:
     """Reboot a host, and wait until the cluster is healthy again.

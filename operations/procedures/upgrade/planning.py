@@ -5,11 +5,11 @@ from dataclasses import replace
 
 from facts.host import HostIdentity
 from facts.services import OutdatedServices
-from operations import packages, preflight, run
+from operations import guards, packages, preflight, run
 from operations.packages import updates
 from operations.patroni import next_start
 from operations.postgresql import unlogged
-from operations.procedures.upgrade.readiness import require_ready
+from operations.procedures.upgrade.readiness import accepted, require_ready
 from operations.util import connection
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read
@@ -74,7 +74,7 @@ def plan_reboot(node: Node) -> list[HostStep]:
         raise ClusterError(f"cannot reboot {name}, which does not answer", "Use its console.")
     members = preflight.survey().members
     run.absent.update(member.name for member in members if member.state == "unreachable")
-    primary = require_ready(node, f"reboot {name}")
+    primary = require_ready(node, f"reboot {name}", rebooting=name)
     _warn(cluster, name)
     steps = [minor.with_switchover(cluster, HostStep(name, reboots=True), primary)]
     _announce(node, primary, [f"Reboot of {name} in cluster {cluster.general.name}"], steps)
@@ -84,15 +84,15 @@ def plan_reboot(node: Node) -> list[HostStep]:
 def _warn(cluster: Cluster, name: str) -> None:
     """Say what the cluster lacks while a host reboots. If others are down, a person must agree."""
     voters = [each.name for each in cluster.etcd_members]
-    healthy = [each for each in voters if each not in connection.down()]
+    healthy = [v for v in voters if v not in connection.down() and (v, "etcd") not in accepted()]
     warnings = [without_copy(preflight.survey().members, name, cluster.general.durability)]
-    if name in voters and would_lose_quorum(len(voters), len(healthy)):
+    if name in healthy and would_lose_quorum(len(voters), len(healthy)):
         warnings.append(f"Without {name}, etcd has no quorum, and writes may stop")
     text, down = ". ".join(filter(None, warnings)), sorted(run.absent | {*voters} - {*healthy})
-    if text and down and not run.is_preview():
+    if text and down and not (run.is_preview() or run.options().anyway):
         outage = f"{listed(down)} {'are' if down[1:] else 'is'} down"
         if ask(f"{outage}. {text}. Continue? [y/N]").lower() not in ("y", "yes"):
-            raise ClusterError(
+            guards.refuse(
                 f"cannot reboot {name} while {outage}. {text}",
                 "Repair that first, or confirm this at a terminal. -y is not enough.",
             )

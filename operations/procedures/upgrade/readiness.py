@@ -5,11 +5,12 @@ from pyinfra import host
 from facts.etcd import EtcdVotes
 from facts.patroni import PatroniStatus
 from facts.upgrades import OldestTransaction
-from operations import operation, run
+from operations import guards, operation, run
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT
 from operations.pools import TRANSACTION_SECONDS
 from operations.util import connection
 from operations.util.reading import read_if_up
+from operations.util.run_state import per_run
 from operations.util.wait import Seen, wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -17,21 +18,34 @@ from pgha.safety import PatroniMember, leader, promotable
 from pgha.tasks import command, option
 from pgha.text import size
 
+NO_PRIMARY = "no primary is running"
 
-def require_ready(node: Node, action: str) -> str:
+accepted = per_run(set[tuple[str, str]])
+"""The problems with which this run has begun, by host and kind. It does not wait for their end."""
+
+
+def require_ready(node: Node, action: str, rebooting: str = "", needs_all: bool = False) -> str:
     """Return the primary's name, or refuse (ClusterError) to begin.
 
     + action: what is refused, such as "upgrade"
+    + rebooting: the host whose own problems are no obstacle, since its reboot may end them
+    + needs_all: a member that is behind could lose commits, so there is no override
     """
-    cluster = node.cluster
-    members = read_members(cluster)
-    primary, problem = leader(members), _problem(cluster, members)
-    if problem or not primary:
-        raise ClusterError(
-            f"cannot {action}: {problem}",
-            f"Run this again when {command('check')} passes. A member that has just restarted needs"
-            " some seconds.",
-        )
+    members = read_members(node.cluster)
+    hint = (
+        f"Run this again when {command('check')} passes. A member that has just restarted needs"
+        " some seconds."
+    )
+    if not (primary := leader(members)):
+        raise ClusterError(f"cannot {action}: {NO_PRIMARY}", hint)
+    for (name, kind), problem in _problems(node.cluster, members).items():
+        if needs_all:
+            raise ClusterError(f"cannot {action}: {problem}", hint)
+        if name != rebooting:
+            guards.refuse(f"cannot {action}: {problem}", hint)
+        accepted().add((name, kind))
+        if kind == "state":
+            run.absent.add(name)
     _refuse_long_work(node, action)
     return primary.name
 
@@ -41,7 +55,7 @@ def _refuse_long_work(node: Node, action: str) -> None:
     for member in node.cluster.postgres_members:
         oldest = read_if_up(OldestTransaction, on=member.name, fresh=True, **node.server)
         if oldest and oldest["seconds"] > limit:
-            raise ClusterError(
+            guards.refuse(
                 f"cannot {action}: a transaction of {oldest['role']} on {member.name} has been open"
                 f" for {oldest['seconds']} s (pid {oldest['pid']})",
                 f"Wait until it has ended. To allow more than {limit} s, add"
@@ -54,7 +68,10 @@ def wait_ready(node: Node) -> None:
     """Wait until all members of Patroni and etcd are healthy, and no replica lags."""
 
     def problem() -> str:
-        return _problem(node.cluster, read_members(node.cluster))
+        members = read_members(node.cluster)
+        found = _problems(node.cluster, members)
+        new = (text for key, text in found.items() if key not in accepted())
+        return next(new, "" if leader(members) else NO_PRIMARY)
 
     wait_until(
         "a healthy cluster", lambda: not problem(), HEALTHY_SECONDS,
@@ -70,23 +87,19 @@ def read_members(cluster: Cluster) -> list[PatroniMember]:
     return read_if_up(PatroniStatus, first, fresh=True, urls=urls) or []
 
 
-def _problem(cluster: Cluster, members: list[PatroniMember]) -> str:
-    """Return why no host may stop now, or "" if one may."""
-    for member in members:
-        if not member.is_healthy:
-            return f"{member.name} is {member.state}"
-    if not leader(members):
-        return "no primary is running"
-    for replica in (member for member in promotable(members) if not member.is_leader):
+def _problems(cluster: Cluster, members: list[PatroniMember]) -> dict[tuple[str, str], str]:
+    """Return why no host may stop now, by host and kind."""
+    found = {(m.name, "state"): f"{m.name} is {m.state}" for m in members if not m.is_healthy}
+    for replica in (m for m in promotable(members) if m.is_healthy and not m.is_leader):
         if (replica.lag or 0) > cluster.verify.max_lag_mib << 20:
-            return f"{replica.name} lags {size(replica.lag or 0)} behind"
+            found[replica.name, "lag"] = f"{replica.name} lags {size(replica.lag or 0)} behind"
         # If another replica stopped now, commits would wait for Patroni to choose this one.
         if not replica.is_synchronous and cluster.general.durability != "async":
-            return f"{replica.name} is not a synchronous standby yet"
+            found[replica.name, "role"] = f"{replica.name} is not a synchronous standby yet"
     voters = [voter for voter in cluster.etcd_members if voter.name not in connection.down()]
     endpoints = ",".join(map(cluster.etcd_client_url, voters))
     votes = read_if_up(EtcdVotes, voters[0].name, fresh=True, endpoints=endpoints) or {}
     for voter in voters:
         if not votes.get(cluster.etcd_client_url(voter)):
-            return f"etcd on {voter.name} is not healthy"
-    return ""
+            found[voter.name, "etcd"] = f"etcd on {voter.name} is not healthy"
+    return found

@@ -1,0 +1,20 @@
+"""The rule for the refusals of tasks on a running cluster. docs/maintenance.md lists them.
+
+If going on could lose data, raise ClusterError, also if the state is unknown. A guard that only
+predicts trouble calls `refuse`, and only with evidence: without an answer, it warns.
+"""
+
+from operations import run
+from operations.util.screen import tell
+from pgha.errors import ClusterError
+from pgha.tasks import option
+
+
+def refuse(problem: str, hint: str) -> None:
+    """Raise ClusterError, unless the user has chosen to go on anyway."""
+    override = option("anyway", "yes")
+    if "anyway" not in run.task().options.split():
+        raise ClusterError(problem, hint)
+    if not run.options().anyway:
+        raise ClusterError(problem, f"{hint} To accept this, add {override}.")
+    tell(f"Warning: {override} overrides this refusal: {problem}")
