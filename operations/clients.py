@@ -7,7 +7,7 @@ from urllib.parse import quote, urlencode
 from pyinfra import inventory
 from pyinfra.context import ctx_host
 
-from operations import run
+from operations import packaged, run
 from operations.secrets import require_secrets, secrets_to_deploy
 from operations.tls import company
 from operations.util import masking
@@ -29,6 +29,8 @@ def connection_url(role: str, database: str, ca_file: str, pooled: bool) -> str:
         )
     with _as_member():
         password = _secrets().role(role)
+    if _deploys():
+        packaged.hand_out_password()
     masking.hide(password)
     port = cluster.pgbouncer.port if pooled else cluster.haproxy.rw_port
     servers = [f"{address}:{port}" for address in cluster.advertised_addresses]
@@ -56,9 +58,13 @@ def ca_certificate() -> str:
 
 def _secrets() -> Secrets:
     """Return the secrets after this run. New ones count only if it deploys, and so saves, them."""
-    if tasks.own_script and run.active_hosts():
+    if _deploys():
         return secrets_to_deploy()[-1]
     return require_secrets("this run deploys no host of the cluster, so it cannot create them")
+
+
+def _deploys() -> bool:
+    return bool(tasks.own_script and run.active_hosts())
 
 
 @contextmanager

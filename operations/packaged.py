@@ -1,6 +1,5 @@
 """deploy.py as one step of a user's own script, which may have other steps and other hosts."""
 
-from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 from types import CodeType
@@ -8,12 +7,13 @@ from typing import Any
 
 import click
 from pyinfra import host, inventory, state
-from pyinfra.api import Host, State
+from pyinfra.api import Host
 from pyinfra.api.exceptions import DeployError
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
 from operations import operation, preview, run, status
+from operations.secrets import save_passwords
 from operations.util import connection, reading, screen
 from operations.util.run_state import once, per_run
 
@@ -29,6 +29,8 @@ IN_STEP = {
 
 _calls = per_run(dict[Host, str])
 """By host, the first operation of its call. Hosts that call from the same line have the same."""
+_early_readers = per_run(set[str])
+"""The hosts that have got a password before their call."""
 
 
 def deploy_cluster() -> None:
@@ -36,6 +38,8 @@ def deploy_cluster() -> None:
     if host in _calls():
         raise DeployError(f"deploy_cluster() was called twice for {host.name}{CALL_HINT}")
     arguments: Any = host.current_deploy_kwargs  # of each operation, until this call returns
+    if arguments["_if"]:  # a host could skip the step that saves the secrets, or a restart
+        raise DeployError(f"cannot call deploy_cluster() with the condition _if{CALL_HINT}")
     arguments.update(connection.AS_ROOT | IN_STEP)
     wait_for_all()
     _calls()[inventory.get_host(host.name)] = host.op_hash_order[-1]
@@ -44,6 +48,14 @@ def deploy_cluster() -> None:
     else:
         exec(_deploy_script(), {"__file__": run.DEPLOY})  # noqa: S102  # as pyinfra runs a script
     wait_for_all()
+
+
+def hand_out_password() -> None:
+    """Have the passwords saved before a step can use one. The deploy does that for later steps."""
+    if state.is_executing:
+        save_passwords()
+    elif host not in _calls():
+        _early_readers().add(host.name)
 
 
 @cache
@@ -83,28 +95,6 @@ def begin() -> None:
         # The plan is printed after pyinfra has disconnected, also with -y.
         state.check_for_changes |= run.task().name != "drift"
         run.report_at_end(_check_preview)
-    if run.task().is_partial:
-        state.config.FAIL_PERCENT = 100
-    else:
-        state.should_raise_failed_hosts = _stopping(state.config.FAIL_PERCENT)
-        state.config.FAIL_PERCENT = 0
-
-
-def _stopping(percent: int | None) -> Callable[[State], bool]:
-    """Return whether failed hosts end the run. Other hosts follow the user's FAIL_PERCENT.
-
-    Any failure in the cluster does: continuing with the other members could lose the quorum.
-    """
-    ask = state.should_raise_failed_hosts  # pyinfra's question in a run without -y
-
-    def stops(current: State) -> bool:
-        failed = {each.name for each in current.failed_hosts}
-        share = 100 * len(failed) / len(current.activated_hosts | current.failed_hosts)
-        if failed <= run.other_hosts() and (percent is None or share <= percent):
-            return False
-        return ask(current) if ask else True
-
-    return stops
 
 
 class _Guard(BaseStateCallback):
@@ -112,6 +102,8 @@ class _Guard(BaseStateCallback):
     def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
         if problem := _missing_call():
             raise DeployError(problem)
+        if _early_readers():
+            save_passwords()
 
 
 def _check_preview() -> str:

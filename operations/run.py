@@ -194,10 +194,15 @@ def cluster() -> Cluster:
     return own if is_alone else other_site.linked(own, inventory_directory())
 
 
+def inventory_file() -> Path:
+    """Return the inventory. For one that is no file, such as a function, the name has no suffix."""
+    path = Path(str(command_line.get("inventory", "")))
+    return path if path.suffix == ".py" else Path("inventory")
+
+
 def inventory_directory() -> Path:
     """Return the directory of the inventory file; the secrets file lies there by default."""
-    path = Path(str(command_line.get("inventory", "")))
-    return path.parent if path.suffix == ".py" else Path()
+    return inventory_file().parent
 
 
 @report_errors()

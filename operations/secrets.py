@@ -7,22 +7,25 @@ from pathlib import Path
 from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 
-from operations import Commands, operation, record, run
+from operations import Commands, failed_hosts, operation, record, run
 from operations.util import other_site
 from operations.util.errors import report_errors
-from operations.util.run_state import once
-from operations.util.screen import say
+from operations.util.run_state import once, per_run
+from operations.util.screen import say, tell
 from pgha import secrets as secret_values
 from pgha import sites
 from pgha.cluster import Node
 from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.secrets import Secrets, ca_rotation, store
+from pgha.inventory import sharing
+from pgha.secrets import Secrets, ca_rotation, git, store
 from pgha.secrets.store import Source
 from pgha.tasks import command
 from pgha.tls import CertificateAuthority, client_certificate, new_ca, utc_now
 
 SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
+
+_saved = per_run(list[Secrets])
 
 
 @cache
@@ -30,7 +33,7 @@ SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
 def secrets_source() -> Source:
     """Return the file or command with the secrets, as the environment or the settings say."""
     settings = {name: host.data.get(name) for name in store.SETTINGS}
-    return store.source(os.environ, settings, run.inventory_directory())
+    return store.source(os.environ, settings, run.inventory_directory(), run.inventory_file().stem)
 
 
 @cache
@@ -135,12 +138,55 @@ def _new_ca() -> CertificateAuthority:
     return new_ca(cluster.general.name, cluster.tls.ca_days, utc_now())
 
 
+@once
+@report_errors()
+def refuse_foreign(is_new: bool) -> None:
+    """Refuse the secrets of another cluster, or warn if this one has them already.
+
+    + is_new: no host of the cluster has been deployed
+    """
+    if secrets_are_new():
+        return
+    warning = sharing.check(
+        run.cluster(),
+        load_secrets(),
+        secrets_source(),
+        run.inventory_file(),
+        is_new=is_new,
+        rotates=run.options().rotates,
+    )
+    if warning:
+        tell(f"Warning: {warning}")
+
+
+@once
+@report_errors()
+def refuse_exposed() -> None:
+    """Refuse to create a secrets file that git would commit, and warn about one that exists."""
+    files = {secrets_source(): secrets_are_new()}
+    if other := _other_site():
+        files[other.source] = other.is_new
+    for source, is_new in files.items():
+        if source.command or not git.would_commit(source.path):
+            continue
+        problem = f"git does not ignore {source.path}, the file for the cluster's secrets"
+        hint = f"Add the line {source.path.name} to .gitignore."
+        if is_new and not run.is_preview():
+            raise ClusterError(problem, hint)
+        tell(
+            f"Warning: {problem}. {hint} If it was added, run `git rm --cached {source.path}`. If"
+            ' it was pushed, follow "After a stolen laptop" in docs/secrets.md.'
+        )
+
+
 def save_secrets(node: Node, secrets: Secrets) -> None:
     """Write new secrets to their file before any host gets one."""
     if not run.first_of(node.cluster.hosts):
         return
-    steps = [load_secrets(), *secrets_to_deploy()]
-    if (other := _other_site()) and other.is_new and secrets == steps[1]:
+    steps, other = [load_secrets(), *secrets_to_deploy()], _other_site()
+    if secrets_are_new() or secrets != steps[0] or (other and other.is_new):
+        failed_hosts.indispensable().add(node.name)
+    if other and other.is_new and secrets == steps[1]:
         create_file_of_second_site(other=other)
     if secrets_are_new():
         create_file()
@@ -148,11 +194,26 @@ def save_secrets(node: Node, secrets: Secrets) -> None:
         replace_file(node=node, old=steps[index - 1], new=secrets)
 
 
+@once
+@report_errors()
+def save_passwords() -> None:
+    """Save the new passwords now: one of the user's own steps may need them before the deploy."""
+    old, new = None if secrets_are_new() else load_secrets(), secrets_to_deploy()[0]
+    if old != new:
+        _save(old, new)
+
+
+def _save(old: Secrets | None, new: Secrets) -> None:
+    if new not in _saved():
+        store.save(old, new, secrets_source())
+        _saved().append(new)
+
+
 @operation("Write the new secrets file")
 def create_file() -> Commands:
     """Write new secrets to the secrets file; `--dry` writes none."""
     source = secrets_source()
-    yield FunctionCommand(store.save, (None, load_secrets(), source), {})
+    yield FunctionCommand(_save, (None, load_secrets()), {})
     say(f"the secrets are in {source.name}: keep a copy in a safe place")
 
 
@@ -181,7 +242,7 @@ def replace_file(node: Node, old: Secrets, new: Secrets) -> Commands:
             "Repair that host, then run this again to continue the rotation.",
         )
     source = secrets_source()
-    yield FunctionCommand(store.save, (old, new, source), {})
+    yield FunctionCommand(_save, (old, new), {})
     say(f"{source.name} has the new secrets: if this run is interrupted, run it again or deploy")
 
 

@@ -5,7 +5,7 @@ import signal
 import click
 from pyinfra import config, state
 
-from operations import packaged, run
+from operations import failed_hosts, packaged, run
 from operations.preflight import hosts
 from operations.procedures.leaving import connections
 from operations.util import connection, patches
@@ -29,6 +29,6 @@ def begin(context: click.Context) -> None:
     context.call_on_close(run.finish)
     if tasks.own_script:
         patches.after_inventory(packaged.begin)
-    elif run.task().is_partial:
-        config.FAIL_PERCENT = 100
+    if any(name.endswith(".py") for name in context.params["operations"]):
+        patches.after_inventory(failed_hosts.begin)
     signal.signal(signal.SIGINT, run.interrupt)  # pyinfra's own handler exits with status 0

@@ -11,14 +11,13 @@ import click
 
 from operations.util import files
 from pgha.errors import ClusterError
-from pgha.inventory.examples import BACKUP, DATABASE, HAPROXY
+from pgha.inventory.examples import BACKUP, CLUSTER, DATABASE, HAPROXY
+from pgha.secrets import git
 from pgha.settings.literals import wrapped
 from pgha_cli import new_bucket
 from pyinfra_pgha import project, scripts
 
 NAME = re.compile(r"[a-z][a-z0-9-]{0,49}")
-# What an inventory contains if it describes a cluster, itself or by a file of Terraform.
-CLUSTER = re.compile(r"^[^#\n]*\b(postgres\b[\w ,]*=|pgha\.inventory)", re.MULTILINE)
 TARGETS = {
     "inventory.py": "inventory.py.j2",
     "group_data/all.py": "settings.py.j2",
@@ -84,7 +83,10 @@ def _is_complete(folder: Path, target: str) -> bool:
         case "config.py":
             return scripts.is_configured(folder)
         case ".gitignore":
-            return "secrets" in text
+            is_exposed = git.would_commit(folder / "secrets.yml")
+            if is_exposed is None:  # not a repository yet
+                return bool({git.PATTERN, "secrets.yml"} & {*text.splitlines()})
+            return path.is_file() and not is_exposed
         case "inventory.py":
             return bool(CLUSTER.search(text))
     # New settings would rename a cluster that has been deployed with the default name.

@@ -28,6 +28,8 @@ from operations.preflight.entrance import enter, enter_if_fit, survey
 from operations.secrets import (
     SECRETS_LOST,
     load_secrets,
+    refuse_exposed,
+    refuse_foreign,
     require_secrets,
     secrets_are_new,
     secrets_to_deploy,
@@ -74,6 +76,8 @@ def check() -> tuple[Node, list[Secrets]]:
     # This compares the current ones: new passwords would make an old secrets file look new.
     node, applied = _compare_record(node, load_secrets())
     record.remember(node.name, applied)
+    refuse_foreign(is_new=not (applied.settings or changes.record_of_another_host(node).settings))
+    refuse_exposed()
     _refuse_old_system(node, applied)
     # No problem of a host may prevent the renewal of certificates.
     if run.task() is not RENEWAL:

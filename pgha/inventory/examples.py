@@ -1,5 +1,6 @@
 """The addresses in this project's examples. RFC 5737 reserves them for documentation."""
 
+import re
 from collections.abc import Iterable
 
 from pgha.errors import ClusterError
@@ -8,6 +9,8 @@ from pgha.text import listed
 DATABASE = ["192.0.2.11", "192.0.2.12", "192.0.2.13"]
 HAPROXY, BACKUP = "192.0.2.31", "192.0.2.41"
 PUBLIC = ["203.0.113.11", "203.0.113.12", "203.0.113.13"]
+# What an inventory contains if it describes a cluster, itself or by a file of Terraform.
+CLUSTER = re.compile(r"^[^#\n]*\b(postgres\b[\w ,]*=|pgha\.inventory)", re.MULTILINE)
 
 
 def refuse(addresses: Iterable[str], where: str) -> None:

@@ -18,6 +18,7 @@ from pgha.errors import ClusterError
 from pgha.secrets import NAMES, REPOSITORIES, SHORTEST, Secrets, check_repositories, document, parse
 
 SETTINGS = ("secrets_file", "secrets_command", "secrets_store_command")
+DEFAULT_FILE = "secrets.yml"
 # Seconds that a secrets command may take. The user may have to touch a security key.
 COMMAND_TIMEOUT = 120
 LONGEST_QUOTE = 200
@@ -48,12 +49,18 @@ class Source:
         return f"the output of {self.command.split()[0]}" if self.command else str(self.path)
 
 
-def source(environment: Mapping[str, str], data: Mapping[str, Any], directory: Path) -> Source:
+def source(
+    environment: Mapping[str, str],
+    data: Mapping[str, Any],
+    directory: Path,
+    name: str = "inventory",
+) -> Source:
     """Return the first source that is set: environment before settings, command before file.
 
     + environment: has the SETTINGS in upper case, after PGHA_; an empty value is not set
     + data: has the SETTINGS
     + directory: of the inventory; a relative secrets_file of the settings lies there
+    + name: of the inventory, such as staging
     """
     variables = [f"PGHA_{name.upper()}" for name in SETTINGS]
     for values, names, parent in ((environment, variables, Path()), (data, SETTINGS, directory)):
@@ -63,9 +70,18 @@ def source(environment: Mapping[str, str], data: Mapping[str, Any], directory: P
             return Source(command, Path(), store_command)
         if store_command:
             raise ClusterError(f"{store_name} is set without {command_name}", "Set both.")
-        if file := values.get(file_name):
+        file = values.get(file_name)
+        if file and (values is environment or file != DEFAULT_FILE):
             return Source("", _relative(parent / str(file)))
-    return Source("", _relative(directory / "secrets.yml"))
+    # Each inventory in a folder gets its own file. Earlier releases had one for all of them.
+    own, common = directory / file_of(name), directory / DEFAULT_FILE
+    is_own = os.path.lexists(own) or (name != "inventory" and not os.path.lexists(common))
+    return Source("", _relative(own if is_own else common))
+
+
+def file_of(inventory: str) -> str:
+    """Return the name of the secrets file that no other inventory in the same folder uses."""
+    return f"secrets-{inventory}.yml"
 
 
 def _command(values: Mapping[str, Any], name: str) -> str:

@@ -1,0 +1,168 @@
+"""The secrets of a project are never lost, shared or committed by accident."""
+
+import shutil
+import subprocess
+
+import pytest
+
+from pgha.secrets import store
+from tests.pyinfra_pgha.projects import APP, CALL, HEAD, assert_refused
+from tests.support.clusters import ROOT
+from tests.support.home import Home
+
+pytestmark = pytest.mark.slow
+FAILING = "if host.name == '@fake/node1':\n    python.call(lambda: 1 / 0)\n"
+
+
+def git(folder, *words):
+    subprocess.run(["git", "-C", str(folder), *words], check=True, capture_output=True)
+
+
+# --- saved first ------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("data", ["rotate=all", "phases=certificates"])
+def test_enter_does_not_continue_without_the_host_that_saves_the_secrets(project, data):
+    if data == "phases=certificates":  # this task usually continues after a failure
+        project.use_bare_hosts()
+        (project.path / "secrets.yml").unlink()
+    project.write("deploy.py", HEAD + FAILING + CALL)
+    run = project.start("pyinfra", "inventory.py", "deploy.py", f"--data={data}", typed="\n" * 3)
+    assert (run.code, "ZeroDivisionError" in run.stderr) == (1, True)
+    assert "== certificates" not in run.stderr.partition("Beginning operation run")[2]
+
+
+def test_fail_percent_does_not_apply_to_the_cluster(project):
+    project.write("fail.py", HEAD + FAILING)
+    scripts = ("fail.py", f"{ROOT}/deploy.py", f"--config={ROOT}/config.py")
+    run = project.run("pyinfra", "inventory.py", *scripts, "-y", "--fail-percent=50")
+    assert (run.code, "== packages" in run.stderr) == (1, False)
+
+
+@pytest.mark.parametrize(
+    "call", ["deploy_cluster(_if=lambda: False)", f"with host.when(lambda: False):\n    {CALL}"]
+)
+def test_a_condition_is_refused(project, call):
+    assert_refused(project.pyinfra(call, "-y", "--data=rotate=all"), "the condition _if")
+
+
+def test_a_password_is_saved_before_an_earlier_step_gets_it(project):
+    before = store.read_file(project.path / "secrets.yml")
+    assert project.pyinfra(FAILING + CALL + APP, "-y", "--data=rotate=all").code == 1
+    assert store.read_file(project.path / "secrets.yml") == before
+    for steps, status in ((APP + FAILING + CALL, 1), (APP + CALL, 0)):
+        assert project.pyinfra(steps, "-y", "--data=rotate=all").code == status
+        password = store.read_file(project.path / "secrets.yml").role("app")
+        assert password != before.role("app")
+        assert f":{password}@" in (project.path / "env").read_text()
+
+
+# --- one cluster each -------------------------------------------------------------------------
+
+
+@pytest.fixture
+def environments(project):
+    """A project with two inventories in one folder, and no secrets."""
+    project.write("deploy.py", HEAD + CALL)
+    (project.path / "secrets.yml").rename(project.path / "old.yml")
+    for name in ("staging", "production"):
+        text = (project.path / "inventory.py").read_text().replace("secrets_file", "other")
+        project.write(f"inventories/{name}.py", text)
+    return project
+
+
+def deploy(project, name, *options, is_bare=False):
+    inventory = project.path / f"inventories/{name}.py"
+    text = inventory.read_text()
+    inventory.write_text(text.replace("running as _", "fake as _") if is_bare else text)
+    run = project.run("pyinfra", f"inventories/{name}.py", "deploy.py", "-y", *options)
+    inventory.write_text(text)
+    return run
+
+
+def test_each_inventory_gets_its_own_file(environments):
+    for name in ("staging", "production"):
+        run = deploy(environments, name, is_bare=True)
+        assert (run.code, "Separate two" in run.output) == (0, False), run.output
+    files = sorted(environments.path.glob("inventories/*.yml"))
+    assert [each.name for each in files] == ["secrets-production.yml", "secrets-staging.yml"]
+    production, staging = map(store.read_file, files)
+    assert production.ca != staging.ca
+    assert deploy(environments, "staging", "--data=rotate=all").code == 0
+    assert store.read_file(files[0]) == production
+    assert store.read_file(files[1]) != staging
+
+
+def test_a_shared_file_works_until_a_rotation(environments):
+    shared = environments.path / "inventories/secrets.yml"
+    shutil.copy(environments.path / "old.yml", shared)
+    run = deploy(environments, "staging")
+    assert (run.code, "production.py uses inventories/secrets.yml, too" in run.stderr) == (0, True)
+    assert_refused(deploy(environments, "production", "--data=rotate=all"), "cannot rotate")
+    assert_refused(deploy(environments, "staging", is_bare=True), "is also that of production.py")
+    shutil.copy(shared, shared.with_name("secrets-staging.yml"))
+    assert deploy(environments, "staging", "--data=rotate=all").code == 0
+    assert shared.read_text() == (environments.path / "old.yml").read_text()
+    assert "Separate two" not in deploy(environments, "production").output
+
+
+@pytest.mark.parametrize("setting", ["", "secrets_command = 'cat secrets.yml'"])
+def test_a_new_cluster_does_not_take_the_secrets_of_another_one(project, setting):
+    project.write("group_data/all.py", f"cluster_name = 'wiki'\n{setting}\n")
+    run = project.pyinfra(CALL)
+    assert (run.code, "has the CA of the cluster pgha" in run.stderr) == (0, True)
+    project.use_bare_hosts()
+    assert_refused(project.pyinfra(CALL), "belongs to the cluster pgha")
+
+
+def test_a_clone_may_take_the_secrets_of_its_original(project):
+    source = {"stanza": "pgha", "address": "10.9.0.1", "host_key": "ssh-ed25519 " + "A" * 68}
+    project.write("group_data/all.py", f"cluster_name = 'copy'\nclone_source = {source}\n")
+    project.use_bare_hosts()
+    run = project.pyinfra(CALL, "--dry", "-y")
+    assert (run.code, "cluster pgha" in run.stderr) == (0, False), run.stderr
+
+
+# --- git --------------------------------------------------------------------------------------
+
+
+def test_a_deploy_asks_git(project):
+    def warns():
+        run = project.pgha(CALL, "deploy", "-y", "--phases=system")
+        assert run.code == 0, run.output
+        return "git does not ignore secrets.yml" in run.stderr
+
+    git(project.path, "init")
+    project.write(".gitignore", "secrets/\n")
+    assert warns()
+    project.write(".gitignore", "*.yml\n")
+    assert not warns()
+    git(project.path, "add", "--force", "secrets.yml")
+    assert warns()
+    project.write(".gitattributes", "secrets.yml filter=git-crypt\n")
+    assert not warns()
+
+
+def test_a_file_that_git_would_commit_is_not_created(project):
+    git(project.path, "init")
+    project.use_bare_hosts()
+    (project.path / "secrets.yml").unlink()
+    assert_refused(project.pyinfra(CALL), "Add the line secrets.yml to .gitignore")
+    assert not (project.path / "secrets.yml").exists()
+
+
+@pytest.mark.parametrize(
+    ("lines", "is_repository", "is_enough"),
+    [
+        ("secrets/", True, False),
+        ("secrets/", False, False),
+        ("secrets.yml\n!*.yml", True, False),
+        ("*.yml", True, True),
+    ],
+)
+def test_pgha_new_asks_git(tmp_path, lines, is_repository, is_enough):
+    if is_repository:
+        git(tmp_path, "init")
+    (tmp_path / ".gitignore").write_text(lines)
+    output = Home(tmp_path).pgha("new", ".", "--database=10.1.0.1").stdout
+    assert ("secrets*.yml" not in output) == is_enough
