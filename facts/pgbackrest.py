@@ -2,11 +2,13 @@
 
 import json
 import re
+import shlex
 from typing import Any, TypedDict, TypeVar
 
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
+from agents.inspection.memory import report_path
 from facts import Fact
 from facts.archive import IO_TIMEOUT
 from facts.as_owner import AS_OWNER
@@ -18,6 +20,9 @@ DAMAGED_CATALOG = re.compile(
 )
 # What pgBackRest decrypts of a damaged file is neither UTF-8 nor valid in JSON.
 AS_TEXT = r"LC_ALL=C tr -cd '\t\n -~'"
+INFO = f"pgbackrest {IO_TIMEOUT} --log-level-console=off --output=json"
+# No other signal interrupts a read of a network file system that hangs.
+LIMIT, KILLED = "timeout -s KILL", 137
 T = TypeVar("T")
 
 
@@ -64,8 +69,7 @@ class PgbackrestInfo(PgbackrestFact[Repository | None]):
     @override
     def command(self, stanza: str) -> StringCommand:
         return StringCommand(
-            "cd / && { runuser -u postgres --"
-            f" pgbackrest {IO_TIMEOUT} --log-level-console=off --output=json --stanza",
+            f"cd / && {{ runuser -u postgres -- {INFO} --stanza",
             QuoteString(stanza),
             f"info 2>/dev/null || echo null; }} | {AS_TEXT}",
         )
@@ -108,6 +112,20 @@ class PgbackrestInfo(PgbackrestFact[Repository | None]):
         )
 
 
+class RepositoryInfo(PgbackrestInfo):
+    """Return the same of one repository, which is unreadable if it takes more than some seconds."""
+
+    @override
+    def command(self, stanza: str, repository: int = 1, seconds: int = 0) -> StringCommand:
+        late = {"code": None, "message": f"the repository does not answer within {seconds} s"}
+        answer = shlex.quote(json.dumps([{"status": late}]))
+        info = f"{LIMIT} {seconds} {INFO} --repo={repository} --stanza={shlex.quote(stanza)} info"
+        return StringCommand(
+            f"cd / && {{ runuser -u postgres -- {info} || if [ $? = {KILLED} ];"
+            f" then echo {answer}; else echo null; fi; }} 2>/dev/null | {AS_TEXT}"
+        )
+
+
 def _without_content(error: str) -> str:
     """Return an error without the lines that it quotes of a damaged catalog, which has keys."""
     return match[0] if (match := DAMAGED_CATALOG.match(error)) else error
@@ -120,18 +138,39 @@ WHOLE = "repository"
 
 
 class RepositoryDamage(Fact[Damage | None]):
-    """Return what agents/inspection finds, or None if it fails or is not installed."""
+    """Return what agents/inspection finds, or None if it fails or is not installed.
+
+    + seconds: the time limit, or 0 for none
+    """
 
     @override
-    def command(self, arguments: str) -> StringCommand:
+    def command(self, arguments: str, seconds: int = 0) -> StringCommand:
         return StringCommand(
-            f"cd / && runuser -u postgres -- {INSPECT} {arguments} 2>/dev/null || true"
+            f"cd / && runuser -u postgres -- {LIMIT} {seconds} {INSPECT} {arguments} 2>/dev/null"
+            f" || [ $? != {KILLED} ] || echo {WHOLE} 0 the inspection has not ended"
         )
 
     @override
     def process(self, output: list[str]) -> Damage:
-        lines = (line.split(" ", 2) for line in reversed(output))
-        return {words[0]: words[2] for words in lines if words[2:]}
+        return _damage(output)
+
+
+class LastInspection(Fact[tuple[float, Damage]]):
+    """Return when this host has last inspected a repository, or 0, and what that has found."""
+
+    @override
+    def command(self, repository: int) -> StringCommand:
+        path = report_path(repository)
+        return StringCommand(f"cd / && runuser -u postgres -- cat {path} 2>/dev/null || echo 0")
+
+    @override
+    def process(self, output: list[str]) -> tuple[float, Damage]:
+        return (float(output[0]) if re.fullmatch(r"\d+\.\d+", output[0]) else 0), _damage(output)
+
+
+def _damage(report: list[str]) -> Damage:
+    lines = (line.split(" ", 2) for line in reversed(report))
+    return {words[0]: words[2] for words in lines if words[2:]}
 
 
 METRIC = re.compile(

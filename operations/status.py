@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime
 from urllib.parse import quote
 
 from pyinfra import host, inventory, state
@@ -12,13 +11,12 @@ from facts.archive import WalDisk, WalRoom
 from facts.findings import MemberFindings
 from facts.gate import GateState
 from facts.patroni import PatroniStatus, RunningVersions
-from facts.pgbackrest import PgbackrestInfo
 from facts.together import Request
 from operations import operation, record, run
 from operations.findings import read_report, readiness, words
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
-from operations.pgbackrest import inspection, place
+from operations.pgbackrest import last_backup
 from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
 from operations.util import connection
 from operations.util.reading import read
@@ -65,9 +63,7 @@ def requests(node: Node) -> list[Request]:
             (GateState, {**node.server}),
             (WalDisk, {"data_dir": cluster.postgresql.data_dir}),
         ]
-    if node.host.is_repository:
-        wanted += [(PgbackrestInfo, {"stanza": cluster.stanza}), inspection.request(cluster)]
-    return wanted
+    return wanted + last_backup.requests(node)
 
 
 @operation("Look for what stops applications")
@@ -152,7 +148,7 @@ def _document(
     """Return the status for `--json`."""
     cluster, primary = node.cluster, leader(reported)
     verdict = readiness.verdict(node, reported, is_new=False)
-    backup, problems_of_backups = _last_intact_backup(cluster)
+    backup, problems_of_backups = last_backup.find(cluster)
     problems = [
         *(each.problem for each in conditions),
         *(f"{name} is down: {reason}" for name, reason in connection.down().items()),
@@ -238,7 +234,7 @@ def _lines(
     node: Node, reported: Sequence[PatroniMember], conditions: Sequence[Condition]
 ) -> list[str]:
     cluster = node.cluster
-    backup, problems = _last_intact_backup(cluster)
+    backup, problems = last_backup.find(cluster)
     return [
         "",
         f"Cluster {cluster.general.name}",
@@ -399,29 +395,3 @@ def _live_page(cluster: Cluster, monitoring: Host) -> str:
     if not cluster.monitoring.page_networks:
         return "pgha live opens it"
     return f"http://{monitoring.address}:{PROMETHEUS_PORT}/consoles/cluster.html"
-
-
-def last_backup(cluster: Cluster) -> str:
-    """Return the newest intact backup in one line, or why it is unknown."""
-    return _last_intact_backup(cluster)[0]
-
-
-def _last_intact_backup(cluster: Cluster) -> tuple[str, list[str]]:
-    """Return that line, and why the newest backup cannot be restored if that is another one."""
-    repository = place.name(cluster)
-    if repository not in run.active_hosts():
-        reason = "down" if repository in connection.down() else "not part of this run"
-        return f"unknown, because {repository} is {reason}", []
-    info = read(PgbackrestInfo, on=repository, stanza=cluster.stanza)
-    if info is None:
-        return f"unknown, because pgBackRest on {repository} does not answer", []
-    if not info["backups"]:
-        return f"unknown, because {info['unreadable']}" if info["unreadable"] else "none", []
-    problems, damage = list[str](), inspection.find(cluster, info, repository)
-    for last in reversed(info["backups"]):
-        if problem := (damage[last["repository"]] or {}).get(last["label"]):
-            problems.append(f"{last['label']} cannot be restored: {problem}")
-            continue
-        stopped = f"{datetime.fromtimestamp(last['stopped'], UTC):%Y-%m-%d %H:%M} UTC"
-        return f"{last['type']} {last['label']}, {stopped}, {size(last['size'])}", problems[:1]
-    return "none that is intact", problems[:1]

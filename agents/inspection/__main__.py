@@ -6,9 +6,11 @@ The exit status is 2 if the repository cannot be read, and 3 if the newest backu
 import re
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 
-from . import damage
+from ..common import files
+from . import damage, memory
 from .repository import Damage, Repository, Unreadable
 
 # An expiry removes files before their entry in the catalog, and WAL can arrive out of order.
@@ -28,8 +30,13 @@ def main(stanza: str, number: str, directory: str, verification: str) -> int:
         time.sleep(SETTLE_SECONDS)
         backups = repository.backups()
         problems = dict(problems.items() & damage.find(repository, backups, invalid).items())
-    for backup in backups:
-        print(f"{backup.label} {backup.stopped} {problems.get(backup.label, '')}".strip())
+    report = "".join(
+        f"{backup.label} {backup.stopped} {problems.get(backup.label, '')}".strip() + "\n"
+        for backup in backups
+    )
+    with suppress(OSError):
+        files.replace(memory.report_path(number), f"{time.time()}\n{report}")
+    print(report, end="")
     for problem in repository.closed_folders():
         print(f"repository 0 {problem}")
     return 3 if backups and backups[-1].label in problems else 0

@@ -1,10 +1,10 @@
-"""What was intact in a repository on this host. It is inspected again only after a change.
+"""What was intact in a repository. It is inspected again only after a change.
 
-Each backup costs three calls of pgBackRest, and an incremental one can build on hundreds.
+A manifest lists each file of the database, and an incremental backup can build on hundreds.
 """
 
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,11 +14,16 @@ from .repository import Repository
 SPOOL = "/var/spool/pgbackrest"
 
 
+def report_path(number: int | str) -> Path:
+    """Return the file with the time of the last inspection of a repository, and its output."""
+    return Path(SPOOL, f"pgha-inspected-{number}")
+
+
 class Memory:
     """The fingerprints of intact files and folders. If its file is lost, that only costs time."""
 
     def __init__(self, repository: Repository) -> None:
-        self.directory = repository.directory
+        self.repository = repository
         self.file = Path(SPOOL, f"pgha-intact-{repository.number}")
         self.earlier, self.intact = set[str](), set[str]()
         with suppress(OSError, ValueError):
@@ -38,13 +43,19 @@ class Memory:
                 files.replace(self.file, "\n".join(self.intact))
 
     def _fingerprint(self, path: str) -> str | None:
-        """Each write, and each change of an owner, a mode or a folder's entries, sets a ctime."""
-        if not self.directory:
-            return None
-        top = Path(self.directory, path)
+        state = self._state(path)
+        return hashlib.sha256(repr([path, *state]).encode()).hexdigest() if state else None
+
+    def _state(self, path: str) -> Sequence[object]:
+        """Each write, and each change of an owner, a mode or a folder's entries, sets a ctime.
+
+        Of a folder on another host, a listing has the names, sizes and times.
+        """
+        if not self.repository.directory:
+            return sorted(self.repository.listing(path, "--recurse").items())
+        top = Path(self.repository.directory, path)
         try:
             stats = {each: each.stat() for each in (top, *top.rglob("*"))}
         except OSError:
-            return None
-        state = sorted((str(each), s.st_size, s.st_ctime_ns) for each, s in stats.items())
-        return hashlib.sha256(repr(state).encode()).hexdigest()
+            return []
+        return sorted((str(each), s.st_size, s.st_ctime_ns) for each, s in stats.items())

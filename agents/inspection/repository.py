@@ -8,9 +8,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
-# pgBackRest's exit statuses for a file that is malformed, missing, or cannot be opened or
-# decrypted. Any other failure, such as a timeout, says nothing about the file.
-FILE_ERRORS = (29, 41, 53, 55, 95)
+# pgBackRest's errors for a file that is malformed, missing, or cannot be decrypted, by their exit
+# status. Any other failure, such as a timeout, says nothing about the file.
+FILE_ERRORS = {26: "Checksum", 29: "Format", 55: "FileMissing", 93: "JsonFormat", 95: "Crypto"}
+# On another host, these can also be failures of the connection.
+LOCAL_FILE_ERRORS = {41: "FileOpen", 53: "PathOpen"}
 OTHER_ERROR = 99  # in the output of `info`
 
 
@@ -66,7 +68,12 @@ class Repository:
 
     def loads_manifest(self, label: str) -> bool:
         """Return whether the manifest of a backup, or its copy, has the right checksum."""
-        return "status: error (other)" not in self._run(f"--set={label}", "info")
+        # After any error, `info` succeeds with this status, and names the errors of both files.
+        _, failed, error = self._run(f"--set={label}", "info").partition("status: error (other)")
+        kinds = set(re.findall(r"^\s*\[?(\w+)Error\b", error, re.MULTILINE))
+        if others := kinds - {*self._file_errors.values()}:
+            raise Unreadable(f"could not read the manifest of {label}: {min(others)}Error")
+        return not failed
 
     def may_read(self, path: str) -> bool:
         return not self.directory or os.access(Path(self.directory, path), os.R_OK)
@@ -86,13 +93,17 @@ class Repository:
                         return [f"{path}: Permission denied"]
         return []
 
+    @property
+    def _file_errors(self) -> dict[int, str]:
+        return FILE_ERRORS | (LOCAL_FILE_ERRORS if self.directory else {})
+
     def _run(self, *arguments: str) -> str:
         done = subprocess.run(
             ["pgbackrest", f"--stanza={self.stanza}", f"--repo={self.number}", "--io-timeout=5",
              "--log-level-console=off", "--log-level-stderr=error", *arguments],
             capture_output=True, text=True, errors="replace",
         )  # fmt: skip
-        if done.returncode in FILE_ERRORS and "info" not in arguments:
+        if done.returncode in self._file_errors and "info" not in arguments:
             raise Damage(f"could not read {arguments[-1]}: {_error(done.stderr)}")
         if done.returncode:
             raise Unreadable(_error(done.stderr))

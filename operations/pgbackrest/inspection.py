@@ -1,15 +1,16 @@
 """Install and call agents/inspection, which finds the backups that cannot be restored."""
 
 import shlex
+from operator import itemgetter
 
 from agents import inspection as agent
-from facts.pgbackrest import INSPECT, Damage, RepositoryDamage
+from facts.pgbackrest import INSPECT, WHOLE, Damage, LastInspection, RepositoryDamage
 from facts.pgbackrest import Repository as Catalog
 from facts.together import Request
-from operations import Commands, operation
+from operations import Commands, operation, run
 from operations.pgbackrest import repositories
 from operations.util import files, programs
-from operations.util.reading import read
+from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
 from pgha.settings.repositories import MAIN, Posix
 
@@ -34,12 +35,23 @@ def request(cluster: Cluster) -> Request:
     return RepositoryDamage, {"arguments": arguments(cluster, 1)}
 
 
-def find(
-    cluster: Cluster, catalog: Catalog | None, on: str | None = None
-) -> dict[int, Damage | None]:
+def find(cluster: Cluster, catalog: Catalog | None) -> dict[int, Damage | None]:
     """Return the damage in each repository that has backups, by its number."""
     numbers = sorted({backup["repository"] for backup in (catalog["backups"] if catalog else ())})
-    return {n: read(RepositoryDamage, on, arguments=arguments(cluster, n)) for n in numbers}
+    return {n: read(RepositoryDamage, arguments=arguments(cluster, n)) for n in numbers}
+
+
+def known(cluster: Cluster, number: int, on: str, seconds: int) -> Damage:
+    """Return the damage that an inspection finds in some seconds, or else that of the last one."""
+    if seconds:
+        damage = read(RepositoryDamage, on, arguments=arguments(cluster, number), seconds=seconds)
+        # Without a label, the inspection has not seen the backups.
+        if damage is not None and damage.keys() != {WHOLE}:
+            return damage
+    # Without a repository host, the members take turns.
+    names = (each.name for each in cluster.backup_hosts if each.name in run.active_hosts())
+    reports = (read_if_up(LastInspection, name, repository=number) for name in names)
+    return max(filter(None, reports), key=itemgetter(0), default=(0, {}))[1]
 
 
 def hint(repository: str) -> str:

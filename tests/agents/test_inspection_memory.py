@@ -41,7 +41,13 @@ def test_a_damaged_backup_is_inspected_each_time(tmp_path):
     assert is_inspected(tmp_path)
 
 
-def test_a_bucket_is_inspected_each_time():
+def test_a_backup_in_a_bucket_is_inspected_again_if_its_listing_changes(monkeypatch):
+    listing = {"bundle/1": {"size": 16, "time": 1}}
+    monkeypatch.setattr(Repository, "listing", lambda *_: listing)
+    assert [is_inspected(""), is_inspected("")] == [True, False]
+    listing["bundle/1"]["time"] = 2
+    assert is_inspected("")
+    listing.clear()  # as for a single file
     assert [is_inspected(""), is_inspected("")] == [True, True]
 
 

@@ -9,6 +9,7 @@ from facts.gate import Gate
 from operations import status
 from pgha.procedures import states
 from tests.support import harness
+from tests.support.clusters import WITH_BUCKET
 
 OTHERS = ("node2", "node3")
 BACKUPS = {
@@ -22,7 +23,7 @@ BACKUPS = {
 def printed(
     capsys: pytest.CaptureFixture[str], info: Any = BACKUPS, damage: Any = None, **case: Any
 ) -> str:
-    repository = {"PgbackrestInfo": info, "RepositoryDamage": damage}
+    repository = {"RepositoryInfo": info, "RepositoryDamage": damage, "LastInspection": (0, {})}
     peers = {"pgbackrest": repository} | {n: {"GateState": None} for n in OTHERS}
     harness.run(status.print_status, {"peers": peers} | case)
     return capsys.readouterr().out
@@ -88,6 +89,18 @@ def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:
     assert "unknown, because pgBackRest on" in printed(capsys, None, facts=facts)
     active = ["node1", "node2", "node3"]
     assert "pgbackrest is not part of this run" in printed(capsys, facts=facts, active=active)
+
+
+def test_status_takes_the_damage_in_a_bucket_from_the_newest_inspection(capsys) -> None:
+    label = "20250101-010000F"
+    facts: dict[str, Any] = {"PatroniStatus": {"node1": "leader"}, "RepositoryInfo": BACKUPS}
+    facts["LastInspection"] = (1, {})
+    peers = {
+        "node2": {"LastInspection": (3, {label: "bundle/1 is empty"})},
+        "node3": {"LastInspection": (2, {label: "repaired since"})},
+    }
+    screen = printed(capsys, facts=facts, peers=peers, cluster=WITH_BUCKET)
+    assert f"Warning: {label} cannot be restored: bundle/1 is empty" in screen
 
 
 def test_status_warns_of_a_backup_that_cannot_be_restored(capsys) -> None:

@@ -6,6 +6,7 @@ If the newest restore or the next backup fails, `pgha check` must have said so.
 import os
 import re
 import shutil
+import socket
 import tempfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from agents.inspection.__main__ import SETTLE_SECONDS
+from agents.inspection.memory import SPOOL
 from tests.support.local_postgres import needs_postgres
 from tests.support.local_repository import Scene, needs_pgbackrest
 
@@ -219,6 +221,32 @@ def test_an_intact_backup_is_offered_until_the_repair(
         scene.pgbackrest(f"--set={label}", "expire")
     scene.verify()
     assert scene.look()[0] == {}
+
+
+@pytest.mark.parametrize("slow", ["--set=", "--output=json"])
+def test_what_does_not_answer_is_not_damaged(built: Scene, monkeypatch, slow: str) -> None:
+    built.reset()
+    for remembered in built.host.path(SPOOL).glob("pgha-*"):
+        remembered.unlink()
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        bucket = (
+            "PGBACKREST_REPO1_TYPE=s3 PGBACKREST_REPO1_S3_ENDPOINT=127.0.0.1"
+            f" PGBACKREST_REPO1_STORAGE_PORT={silent.getsockname()[1]}"
+            " PGBACKREST_REPO1_S3_URI_STYLE=path PGBACKREST_REPO1_S3_BUCKET=b"
+            " PGBACKREST_REPO1_S3_REGION=r PGBACKREST_REPO1_S3_KEY=k"
+            " PGBACKREST_REPO1_S3_KEY_SECRET=s"
+        )
+        script = f"""#!/bin/sh
+            case "$*" in *{slow}*) export {bucket} ;; esac
+            exec {shutil.which("pgbackrest")} "$@"
+        """
+        wrapper = built.host.write("/slow/pgbackrest", script)
+        wrapper.chmod(0o755)
+        monkeypatch.setitem(built.environment, "PATH", f"{wrapper.parent}:{os.environ['PATH']}")
+        findings, offered = built.look()
+    assert "cannot be restored" not in findings["backup"].evidence
+    unknown = "unknown, because the repository does not answer within 3 s"
+    assert (unknown if slow == "--output=json" else built.labels[-1]) in offered
 
 
 def test_backups_and_expiries_raise_no_finding(scene: Scene) -> None:

@@ -17,9 +17,9 @@ from typing import Any
 import pytest
 from pyinfra.api import FactBase, StringCommand
 
-from operations import checks, status
+from operations import checks
 from operations.checks.result import CheckResult
-from operations.pgbackrest import repositories
+from operations.pgbackrest import last_backup, repositories
 from operations.util.wait import within
 from pgha.cluster import Node
 from tests.support import harness, rendered
@@ -224,7 +224,7 @@ class Scene:
                 if check.name in ("wal_gaps", "backup", "backup_verify"):
                     collect = partial(checks._collect, check) if is_patient else check.collect
                     results[check.name] = check.evaluate(CLUSTER, *collect(NODE, SECRETS))
-            offered = status.last_backup(CLUSTER)
+            offered = last_backup.find(CLUSTER)[0]
         return {name: r for name, r in results.items() if r and r.status != "ok"}, offered
 
     def read(self, fact: FactBase[Any], arguments: Mapping[str, Any]) -> Any:

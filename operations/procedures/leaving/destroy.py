@@ -4,8 +4,8 @@ from pyinfra import host, inventory, state
 from pyinfra.api import StringCommand
 
 from facts.lock import FILE as LOCK
-from operations import Commands, operation, preflight, run, status
-from operations.pgbackrest import claim, place, repositories
+from operations import Commands, operation, preflight, run
+from operations.pgbackrest import claim, last_backup, place, repositories
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.leaving import backups, services, software, traces, uninstall
 from operations.procedures.leaving.traces import PARTS
@@ -106,7 +106,7 @@ def confirm(cluster: Cluster) -> None:
         lines.append(f"  ALL BACKUPS ARE DELETED in {listed(places)}")
     else:
         lines += [f"  the backups stay in {listed(places)}"]
-        lines += [f"  last backup: {status.last_backup(cluster)}"] if _data() else []
+        lines += [f"  last backup: {last_backup.find(cluster)[0]}"] if _data() else []
     if state.is_executing or run.is_preview():
         more = " and its backups" if deletes_backups else ""
         require_confirmation(cluster.general.name, [*lines, ""], more)

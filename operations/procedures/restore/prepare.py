@@ -25,6 +25,7 @@ from operations.procedures.restore.plan import (
 from operations.procedures.restore.source import (
     BackupSource,
     abandoned,
+    choose_path,
     ignored,
     own_repository,
     read_repository,
@@ -40,7 +41,6 @@ from pgha.procedures.restore.pitr import (
     RESTORE_BY_HAND,
     RecoveryPath,
     backup_arguments,
-    find_path,
     skip_tablespaces,
 )
 from pgha.procedures.restore.targets import TARGET_HINT, parse_target
@@ -130,10 +130,10 @@ def new_plan(
     _refuse_immovable(cluster, hosts)
     recovery_target = parse_target(target)
     backups, archive = read_repository(source, recovery_target)
-    path = find_path(recovery_target, backups["backups"], archive, backups["now"])
+    path, notes = choose_path(source, recovery_target, backups, archive)
     _refuse_earlier_database(cluster, source, backups)
     is_other = _is_other_database(cluster, backups["system"], hosts)
-    notes = _check_main_repository(cluster, source, is_other)
+    notes += _check_main_repository(cluster, source, is_other)
     notes += [*abandoned(recovery_target, path, archive), *ignored(archive)]
     path = skip_tablespaces(path, read_tablespaces(source, path))
     needed_mib = _require_space(cluster, path, hosts)

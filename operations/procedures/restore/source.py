@@ -1,6 +1,7 @@
 """The repository to restore from: one of this cluster, or that of a cluster to clone."""
 
 import time
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, TypeVar
@@ -10,7 +11,7 @@ from pyinfra.api import FactBase
 from facts.archive import ArchivedSegment
 from facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from operations import postgresql, run, ssh_trust
-from operations.pgbackrest import claim, place, repositories
+from operations.pgbackrest import claim, inspection, place, repositories
 from operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
 from operations.util.reading import read
 from operations.util.screen import step
@@ -20,7 +21,7 @@ from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore import timelines
 from pgha.procedures.restore.accidents import parse_moment
-from pgha.procedures.restore.pitr import Archive, RecoveryPath, could_reach
+from pgha.procedures.restore.pitr import Archive, RecoveryPath, could_reach, find_path
 from pgha.procedures.restore.targets import Target
 from pgha.settings.backups import DirectSource
 from pgha.settings.repositories import MAIN
@@ -34,6 +35,7 @@ VERSIONS_HINT = (
     " keys with the policy in docs/bucket.md."
 )
 ARCHIVE_SECONDS = 90.0  # PostgreSQL retries failed archiving after a minute
+INSPECTION_SECONDS = 20
 
 
 @dataclass(frozen=True)
@@ -172,6 +174,31 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
     if target.kind != "backup":
         timelines.require_certain(archive, backups["backups"])
     return backups, archive
+
+
+def choose_path(
+    source: BackupSource, target: Target, backups: Restorable, archive: Archive
+) -> tuple[RecoveryPath, list[str]]:
+    """Return the path to a target, from an intact backup if possible, and a note on any damage.
+
+    A damaged backup is not refused: its damage may be in WAL after the target.
+    """
+    every, now = backups["backups"], backups["now"]
+    path = find_path(target, every, archive, now)
+    if source.config or source.as_of:  # the inspection reads only this cluster's present files
+        return path, []
+    damage = inspection.known(run.cluster(), source.number, source.host, INSPECTION_SECONDS)
+    if (label := path.backups[0].label) not in damage:
+        return path, []
+    intact = [backup for backup in every if backup.label not in damage]
+    with suppress(ClusterError):
+        path = find_path(target, intact, archive, now)
+    problem = f"backup {label} is damaged: {damage[label]}"
+    if path.backups[0].label != label:
+        return path, [f"{problem}; the last intact one, {path.backups[0].label}, is used instead"]
+    last = max(intact, key=lambda backup: backup.stop_time, default=None)
+    others = f"the last intact one is {last.label}" if last else "no other one is intact"
+    return path, [f"{problem}; the restore fails if it needs that part, and {others}"]
 
 
 def ignored(archive: Archive) -> list[str]:

@@ -15,6 +15,7 @@ from operations.procedures.restore.plan import stamp
 from operations.procedures.restore.source import (
     BackupSource,
     abandoned,
+    choose_path,
     ignored,
     read_repository,
     selected_repository,
@@ -26,7 +27,7 @@ from operations.util.screen import say
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.postgres import session
-from pgha.procedures.restore.pitr import find_path, segments_to
+from pgha.procedures.restore.pitr import segments_to
 from pgha.procedures.restore.targets import TARGET_HINT, Target, parse_target
 from pgha.procedures.upgrade.major import at_version
 from pgha.secrets import Secrets
@@ -85,7 +86,7 @@ class TableRestore:
 def recovery_to(source: BackupSource, target: Target) -> Recovery:
     """Return the recovery to a target; raises ClusterError if no backup leads there."""
     backups, archive = read_repository(source, target)
-    path = find_path(target, backups["backups"], archive, backups["now"])
+    path, notes = choose_path(source, target, backups, archive)
     number = backups["database"]
     # A named timeline needs its history file, which a young repository may lack.
     is_current = all(backup.timeline == path.timeline for backup in path.backups)
@@ -95,7 +96,7 @@ def recovery_to(source: BackupSource, target: Target) -> Recovery:
         f"recovery_target_inclusive = {target.inclusive}\n{target.recovery_setting}",
         backups=tuple(backup.label for backup in path.backups),
         size=max(backup.size for backup in path.backups),
-        notes=(*abandoned(target, path, archive), *ignored(archive)),
+        notes=(*notes, *abandoned(target, path, archive), *ignored(archive)),
         earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
         variables=tuple(source.variables),
         segments=segments_to(target, path.backups[0], backups["backups"], archive, backups["now"]),

@@ -72,6 +72,12 @@ def replaced(path: str, content: str | None) -> Iterator[None]:
         MINIO.client(f"cp -q --recursive /root/kept/ {folder}/ && rm -r /root/kept")
 
 
+def status_after_a_check() -> str:
+    """The status inspects no bucket: it shows what the last check has found."""
+    TEAM.shell("pgha check")
+    return TEAM.run("pgha status")
+
+
 def test_the_check_and_the_status_name_a_damaged_backup() -> None:
     TEAM.run("pgha backup")
     full, diff = (backup["label"] for backup in backups.info()["backup"])
@@ -81,11 +87,13 @@ def test_the_check_and_the_status_name_a_damaged_backup() -> None:
         assert f"{diff} and 1 older backup cannot be restored" in check["evidence"]
         assert "Last backup: none that is intact" in TEAM.run("pgha status")
     with replaced(f"backup/pgha/{diff}/bundle/", None):
+        plan = TEAM.shell("pgha restore latest --preview 2>&1").stdout
+        assert f"the last intact one, {full}, is used instead" in " ".join(plan.split())
         assert f"Last backup: full {full}" in TEAM.run("pgha status")
     bundle = f"backup/pgha/{diff}/bundle/1"
     with replaced(bundle, "/dev/null"):
-        assert f"{bundle} is empty" in TEAM.run("pgha status")
-    assert f"Last backup: diff {diff}" in TEAM.run("pgha status")
+        assert f"{bundle} is empty" in status_after_a_check()
+    assert f"Last backup: diff {diff}" in status_after_a_check()
 
 
 def requests_of_a_check() -> int:

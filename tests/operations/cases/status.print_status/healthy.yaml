@@ -1,5 +1,5 @@
 facts:
   PatroniStatus: {node1: streaming, node2: leader, node3: streaming}
 peers:
-  pgbackrest: {PgbackrestInfo: {backups: [], unreadable: ''}}
+  pgbackrest: {RepositoryInfo: {backups: [], unreadable: ''}}
 noop: the status follows at the end

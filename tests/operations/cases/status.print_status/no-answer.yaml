@@ -4,5 +4,5 @@ facts:
 peers:
   node2: unreachable
   node3: unreachable
-  pgbackrest: {PgbackrestInfo: null}
+  pgbackrest: {RepositoryInfo: null}
 noop: the status follows at the end

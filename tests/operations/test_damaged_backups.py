@@ -1,0 +1,70 @@
+"""Which backup a restore begins with if some are known to be damaged."""
+
+from typing import Any
+
+import pytest
+
+from operations.procedures.restore.source import BackupSource, choose_path
+from pgha.procedures.restore.pitr import Archive, Backup
+from pgha.procedures.restore.targets import parse_target
+from pgha.wal import SEGMENT_BYTES, segment_name
+from tests.support import harness
+from tests.support.clusters import cluster_with
+
+OLD, NEW = "20260301-010000F", "20260302-010000F"
+BACKUPS: Any = {
+    "now": 300,
+    "backups": [
+        Backup(OLD, 100, 1, 1, SEGMENT_BYTES, SEGMENT_BYTES + 1),
+        Backup(NEW, 200, 1, 1, 2 * SEGMENT_BYTES, 2 * SEGMENT_BYTES + 1),
+    ],
+}
+ARCHIVE = Archive(frozenset(segment_name(1, number) for number in (1, 2, 3)), {})
+EMPTY, LATE = "bundle/1 is empty", {"repository": "the inspection has not ended"}
+
+
+@pytest.fixture(autouse=True)
+def _cluster(monkeypatch) -> None:
+    monkeypatch.setattr("operations.run.cluster", cluster_with)
+
+
+def chosen(target: str, found: Any, earlier: Any = None, **source: Any) -> tuple[str, str]:
+    cluster = cluster_with()
+    facts = {"RepositoryDamage": found, "LastInspection": (1, earlier or {})}
+    repository = BackupSource("repository main", "pgbackrest", "pgha", **source)
+    host = harness.FakeHost("pgbackrest", facts, cluster, harness.Outcome())
+    with harness._fake_pyinfra({}, cluster, host):
+        path, notes = choose_path(repository, parse_target(target), BACKUPS, ARCHIVE)
+    return path.backups[0].label, "".join(notes)
+
+
+@pytest.mark.parametrize(("found", "earlier"), [({NEW: EMPTY}, {}), (LATE, {NEW: EMPTY})])
+def test_the_last_intact_backup_replaces_a_damaged_one(found, earlier) -> None:
+    note = f"backup {NEW} is damaged: {EMPTY}; the last intact one, {OLD}, is used instead"
+    assert chosen("latest", found, earlier) == (OLD, note)
+
+
+@pytest.mark.parametrize(
+    ("target", "found", "end"),
+    [
+        (NEW, {NEW: EMPTY}, f"the last intact one is {OLD}"),
+        ("latest", {NEW: EMPTY, OLD: EMPTY}, "no other one is intact"),
+    ],
+)
+def test_a_damaged_backup_without_a_replacement_is_not_refused(target, found, end) -> None:
+    label, note = chosen(target, found)
+    assert label == NEW
+    assert note.startswith(f"backup {NEW} is damaged: {EMPTY}")
+    assert note.endswith(end)
+
+
+@pytest.mark.parametrize(
+    ("found", "earlier"), [(LATE, {}), (None, {}), ({OLD: EMPTY}, {}), ({}, {NEW: "repaired"})]
+)
+def test_what_is_unknown_or_repaired_is_no_damage(found, earlier) -> None:
+    assert chosen("latest", found, earlier) == (NEW, "")
+
+
+@pytest.mark.parametrize("source", [{"as_of": "2026-03-02 10:00:00+00"}, {"config": "/source"}])
+def test_present_damage_says_nothing_about_other_files(source) -> None:
+    assert chosen("latest", {NEW: EMPTY}, **source) == (NEW, "")
