@@ -11,7 +11,7 @@ from pyinfra.api.exceptions import ConnectError
 
 from facts.host import HostIdentity
 from operations import run
-from operations.util import connection, hanging, inventories, patches, ssh
+from operations.util import connection, hanging, inventories, patches
 from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.screen import tell
@@ -91,9 +91,8 @@ def _connect(hosts: list[Connection], is_hasty: bool) -> None:
     def attempt(host: Connection) -> None:
         try:
             host.connect(show_errors=False, raise_exceptions=True)
-            connection.send_at_once(host)
         except ConnectError as error:
-            connection.give_up(host, ssh.explain(host, str(error)))
+            connection.give_up(host, str(error))
 
     began = time.monotonic()
     attempts = {gevent.spawn(attempt, host): host for host in hosts}

@@ -104,7 +104,7 @@ def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> s
         script += f" || exit 1; sudo -n true || exit {NEEDS_PASSWORD}"
         status, reasons[host.name] = _try(host.name, script, processes)
         if reasons[host.name] == ssh.TOO_MANY_KEYS:
-            # paramiko tries the keys in another order. After its login, ssh offers only that key.
+            # This login finds the right key. Afterwards, ssh offers only that one.
             inventory.get_host(host.name).connect(show_errors=False)
             status, reasons[host.name] = _try(host.name, script, processes)
         return host.name, status

@@ -5,11 +5,8 @@ Firewalls and NAT forget idle connections, and a command on such a connection ne
 
 import os
 import re
-import socket
 from collections.abc import Callable, Collection
-from contextlib import suppress
 from getpass import getpass
-from pathlib import Path
 from typing import Any, TypeVar
 
 from gevent import Timeout
@@ -17,7 +14,7 @@ from pyinfra import host, state
 from pyinfra.api import Host
 
 import facts
-from operations.util import patches, screen, ssh
+from operations.util import patches, screen, ssh_master
 from operations.util.run_state import per_run
 from pgha import tasks
 from pgha.errors import ClusterError
@@ -25,7 +22,6 @@ from pgha.errors import ClusterError
 T = TypeVar("T")
 # The slowest reads, such as a list of backups in an object store, take a few seconds.
 ANSWER_SECONDS = 60
-KEEPALIVE_SECONDS = 30
 # Runs that this one starts inherit it, so the user types it once.
 SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
 # These replace the configuration of a user's own script, which is for its own steps.
@@ -54,12 +50,7 @@ def configure(config: Any) -> None:
     patches.remember_argument_types()
     patches.remember_connectors()
     patches.skip_source_of_callers()
-    patches.choose_login(ssh.paramiko_arguments)
-    patches.correct_ssh_configuration(ssh.correct_configuration)
-    known_hosts = Path.home() / ".ssh" / "known_hosts"
-    if not known_hosts.exists():  # pyinfra cannot connect without it
-        known_hosts.parent.mkdir(mode=0o700, exist_ok=True)
-        known_hosts.touch(mode=0o600)
+    patches.log_in_with_ssh(ssh_master.connect, ssh_master.data_for_paramiko)
 
 
 def arguments_of_reads() -> dict[str, Any]:
@@ -114,18 +105,10 @@ def on_reconnect(action: Callable[[], bool]) -> None:
     _after_reconnect.append(action)
 
 
-def send_at_once(other: Host) -> None:
-    """Turn Nagle's algorithm off: it would delay the small packets that start each command."""
-    transport = _transport(other)
-    if transport and isinstance(transport.sock, socket.socket):  # not through a bastion
-        with suppress(OSError):  # the first command reports a lost connection
-            transport.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-
-
 def keep_alive() -> None:
-    """Keep the connection from being idle, also while this host waits for others."""
+    """Keep a connection of paramiko from being idle. ssh does that by itself."""
     if transport := _transport():
-        transport.set_keepalive(KEEPALIVE_SECONDS)
+        transport.set_keepalive(ssh_master.KEEPALIVE_SECONDS)
 
 
 def read(function: Callable[[], T], default: T) -> T:
@@ -159,7 +142,7 @@ def _is_connected() -> bool:
     return bool(host.connected and (transport is None or transport.is_active()))
 
 
-def _transport(of: Host = host) -> Any:
-    """Return the SSH transport of a host, or None if it does not use SSH."""
-    client = getattr(of.connector, "client", None)
+def _transport() -> Any:
+    """Return the SSH transport of this host, or None if it does not use SSH."""
+    client = getattr(host.connector, "client", None)
     return client and client.get_transport()

@@ -1,5 +1,7 @@
 """Everything that reaches into pyinfra's internals. tests/operations/test_patches.py tests each."""
 
+import socket
+import struct
 import sys
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
@@ -7,15 +9,18 @@ from functools import cache, partial
 from inspect import Traceback
 from traceback import walk_stack
 from types import FrameType
-from typing import Any, get_type_hints
+from typing import IO, Any, get_type_hints
 
 from gevent.hub import Hub
+from gevent.lock import RLock
+from paramiko import Message, SSHClient, Transport
+from paramiko.common import MSG_CHANNEL_OPEN_FAILURE, MSG_CHANNEL_OPEN_SUCCESS
 from pyinfra import inventory, state
 from pyinfra.api import Host, QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors.ssh import SSHConnector
-from pyinfra.connectors.sshuserclient.config import SSHConfig
+from pyinfra.connectors.sshuserclient.client import get_host_keys
 from pyinfra.connectors.util import make_unix_command
 from pyinfra.context import ctx_inventory, ctx_state
 
@@ -31,6 +36,10 @@ ASKPASS = (
     ' chmod u+x "$SUDO_ASKPASS.$$" && mv "$SUDO_ASKPASS.$$" "$SUDO_ASKPASS"; fi; exec sudo -A -p P'
 )
 UNUSUAL_SUDO = ("_get_pty", "_su_user", "_use_sudo_login", "_preserve_sudo_env")
+# From OpenSSH's PROTOCOL.mux: after these requests, a master passes on the messages of channels.
+MUX_HELLO = struct.pack(">II", 0x00000001, 4)
+MUX_PROXY = struct.pack(">II", 0x1000000F, 0)
+NO_PADDING = b"\0"
 
 
 def after_inventory(action: Callable[[], object]) -> None:
@@ -66,27 +75,70 @@ def report_closed_connections() -> None:
         setattr(SSHConnector, name, reporting()(getattr(SSHConnector, name)))
 
 
-def choose_login(arguments_for: Callable[[Host], dict[str, Any]]) -> None:
-    """Add arguments for paramiko, such as the StrictHostKeyChecking that ssh would use."""
-    make = SSHConnector.make_paramiko_kwargs
+def log_in_with_ssh(
+    start: Callable[[Host], tuple[socket.socket, IO[bytes]] | None],
+    data_for_paramiko: Callable[[Host], dict[str, str]],
+) -> None:
+    """Send pyinfra's commands through a master of ssh. If there is none, paramiko logs in."""
+    log_in_with_paramiko = SSHConnector._connect
 
-    def make_kwargs(self: SSHConnector) -> dict[str, Any]:
-        own = arguments_for(self.host)
-        return make(self) | own
+    def connect(self: Any) -> None:
+        if master := start(self.host):
+            self.client = SSHClient()
+            self.client._transport = _ThroughSsh(*master)
+            if self.data["ssh_forward_agent"]:  # sshd keeps it for all later commands
+                self.client._transport.open_session().request_forward_agent(None)
+        else:
+            self.data.update(data_for_paramiko(self.host))
+            vars(get_host_keys)["cache"].clear()  # ssh may just have added a key
+            log_in_with_paramiko(self)
 
-    SSHConnector.make_paramiko_kwargs = make_kwargs  # type: ignore[method-assign]
+    SSHConnector._connect = connect  # type: ignore[method-assign]
 
 
-def correct_ssh_configuration(correct: Callable[[str, dict[str, Any]], None]) -> None:
-    """Let a function change what pyinfra has read from ssh's configuration for a name."""
-    read = SSHConfig.lookup
+class _ThroughSsh(Transport):
+    """paramiko's channels on the socket of ssh's master, which encrypts their messages."""
 
-    def lookup(self: SSHConfig, name: str) -> dict[str, Any]:
-        values: dict[str, Any] = read(self, name)
-        correct(name, values)
-        return values
+    def __init__(self, control: socket.socket, lifeline: IO[bytes]) -> None:
+        super().__init__(control)
+        self.lifeline = lifeline
+        self.writing = RLock()
+        self.active = True
+        self.start()
+        for request in (MUX_HELLO, MUX_PROXY):
+            self._write(request)
 
-    SSHConfig.lookup = lookup  # type: ignore[method-assign,assignment]
+    def _write(self, packet: bytes) -> None:
+        with self.writing:
+            self.packetizer.write_all(len(packet).to_bytes(4) + packet)
+
+    def _read(self) -> bytes:
+        size = int.from_bytes(self.packetizer.read_all(4))
+        return self.packetizer.read_all(size)
+
+    def _send_message(self, message: Message) -> None:
+        if self.active:
+            self._write(NO_PADDING + message.asbytes())
+
+    _send_user_message = _send_message
+
+    def run(self: Any) -> None:
+        try:
+            for _ in (MUX_HELLO, MUX_PROXY):
+                self._read()
+            while packet := self._read().removeprefix(NO_PADDING):
+                kind, message = packet[0], Message(packet[1:])
+                if kind == MSG_CHANNEL_OPEN_SUCCESS:
+                    self._parse_channel_open_success(message)
+                elif kind == MSG_CHANNEL_OPEN_FAILURE:
+                    self._parse_channel_open_failure(message)
+                elif channel := self._channels.get(message.get_int()):
+                    self._channel_handler_table[kind](channel, message)
+        except (EOFError, OSError):
+            pass  # the commands report it
+        finally:
+            self.close()
+            self.lifeline.close()
 
 
 def remember_argument_types() -> None:

@@ -1,65 +1,68 @@
-"""Private keys on this machine: which need a passphrase, and which the SSH agent has."""
+"""Private keys on this machine, as OpenSSH's tools see them: their passphrases, and the agent."""
 
+import hashlib
 import os
-from base64 import b64decode, b64encode
-from contextlib import suppress
+import subprocess
 from functools import cache
 from getpass import getpass
 from pathlib import Path
 
-from paramiko import Agent, AgentKey, PKey, SSHException
-from paramiko.pkey import PublicBlob
-from pyinfra.api.exceptions import PyinfraError
-from pyinfra.connectors.ssh_util import load_key_with_certificate
+from gevent.lock import Semaphore
 
 from operations.util import screen
 from pgha.errors import ClusterError
 
+ASKPASS = Path(__file__).with_name("ssh_askpass")
 HINT = "Add the key to your SSH agent with ssh-add, or run this at a terminal."
 
-
-def of_agent() -> tuple[AgentKey, ...]:
-    """Return the agent's keys, over a new connection: two logins cannot share one."""
-    try:
-        return tuple(Agent().get_keys())
-    except SSHException:
-        return ()
+_unlocking = Semaphore()
 
 
-def in_agent(path: Path) -> AgentKey | None:
-    """Return the agent's copy of a key. The public half of a key file is not encrypted."""
-    content = _decoded(path)
-    return next((key for key in of_agent() if key.blob in content), None)
+def askpass(passphrase: str, password: str = "", account: str = "") -> list[str]:
+    """Return the words before a program of OpenSSH that give it secrets. It inherits them."""
+    os.environ.update(PGHA_SSH_PASSPHRASE=passphrase, PGHA_SSH_PASSWORD=password)
+    return [
+        "env",
+        f"SSH_ASKPASS={ASKPASS}",
+        "SSH_ASKPASS_REQUIRE=force",
+        # OpenSSH before 8.4 uses SSH_ASKPASS only with a display, and without a terminal.
+        f"DISPLAY={os.environ.get('DISPLAY') or 'none'}",
+        f"PGHA_SSH_ACCOUNT={account}",
+    ]
+
+
+def of_agent(configuration: dict[str, str], option: str = "-L") -> list[str]:
+    """Return the public keys in the agent of a configuration; with -l, their fingerprints."""
+    agent = configuration.get("identityagent", "SSH_AUTH_SOCK")
+    path = os.path.expandvars("$SSH_AUTH_SOCK" if agent == "SSH_AUTH_SOCK" else agent)
+    done = _run("env", f"SSH_AUTH_SOCK={path}", "ssh-add", option)
+    return [] if done.returncode else done.stdout.splitlines()
+
+
+def in_agent(path: Path, configuration: dict[str, str]) -> bool:
+    fingerprint = _run("ssh-keygen", "-lf", path).stdout.split()[1:2]
+    return any(key.split()[1:2] == fingerprint for key in of_agent(configuration, "-l"))
 
 
 def is_encrypted(path: Path) -> bool:
-    # PEM has a header that says so. OpenSSH's own format begins with the key derivation function.
-    return b"ENCRYPTED" in path.read_bytes() or b"bcrypt" in _decoded(path)[:64]
-
-
-def _decoded(path: Path) -> bytes:
-    lines = [line for line in path.read_bytes().splitlines() if not line.startswith(b"-----")]
-    try:
-        return b64decode(b"".join(lines))
-    except ValueError:
-        return b""
+    with _unlocking:
+        return "passphrase" in _error_without_passphrase(path)
 
 
 @cache
-def load(path: Path) -> PKey:
-    return load_key_with_certificate(str(path))
+def _error_without_passphrase(path: Path) -> str:
+    return _run("ssh-keygen", "-y", "-P", "", "-f", path).stderr.rpartition(": ")[2]
 
 
-@cache
-def unlock(path: Path, given: str) -> tuple[PKey, str]:
-    """Return an encrypted key and its passphrase. If none is given, the user is asked once."""
-    passphrase = given or _ask(path)
-    if not passphrase:
-        raise ClusterError(f"the SSH key {path} needs a passphrase", HINT)
-    try:
-        return load_key_with_certificate(str(path), passphrase), passphrase
-    except PyinfraError:
-        raise ClusterError(f"the passphrase of the SSH key {path} is wrong", HINT) from None
+def unlock(paths: list[Path], given: str) -> str:
+    """Return the passphrase of one of some keys. If none is given, the user is asked once."""
+    with _unlocking:
+        passphrase = given or _ask(paths[0])
+        if not passphrase:
+            raise ClusterError(f"the SSH key {paths[0]} needs a passphrase", HINT)
+        if not any(_opens(path, passphrase) for path in paths):
+            raise ClusterError(f"the passphrase of the SSH key {paths[0]} is wrong", HINT)
+    return passphrase
 
 
 @cache
@@ -70,21 +73,26 @@ def _ask(path: Path) -> str:
     return getpass(f"passphrase of {path}: ")
 
 
-def add_certificate(key: PKey, candidates: list[Path]) -> None:
-    """Give a key the first of some certificates that was issued for it."""
-    public_half = key.asbytes().partition(key.get_name().encode())[2]
-    for path in candidates:
-        with suppress(OSError, ValueError):
-            if public_half in PublicBlob.from_file(str(path)).key_blob:
-                key.load_certificate(str(path))
-                return
+@cache
+def _opens(path: Path, passphrase: str) -> bool:
+    return _run(*askpass(passphrase), "ssh-keygen", "-yf", path).returncode == 0
 
 
-def public_file(key: AgentKey) -> Path:
-    """Return a file with the public half of an agent's key. ssh selects a key only by a file."""
+def public_file(key: str) -> Path:
+    """Return a file with a public key of the agent. ssh selects a key only by a file."""
     folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "pgha"
     folder.mkdir(parents=True, exist_ok=True)
-    path = folder / f"{key.get_fingerprint().hex()}.pub"
+    path = folder / f"{hashlib.sha256(key.encode()).hexdigest()[:32]}.pub"
     if not path.exists():
-        path.write_text(f"{key.name} {b64encode(key.blob).decode()}\n")
+        path.write_text(f"{key}\n", encoding="utf-8")
     return path
+
+
+def _run(*words: str | Path) -> "subprocess.CompletedProcess[str]":
+    return subprocess.run(
+        words,
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        errors="replace",
+        start_new_session=True,
+    )

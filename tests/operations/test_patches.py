@@ -12,7 +12,6 @@ from pyinfra.api import Config, Inventory, State, StringCommand, connectors, uti
 from pyinfra.api.arguments import all_global_arguments
 from pyinfra.api.exceptions import ConnectError, DeployError
 from pyinfra.connectors.ssh import SSHConnector
-from pyinfra.connectors.sshuserclient.config import SSHConfig
 from pyinfra.context import ctx_inventory, ctx_state
 
 from operations.util import patches
@@ -129,13 +128,3 @@ def test_sudo_gets_the_password_from_stdin(state: State, monkeypatch: pytest.Mon
     assert (command, options) == (f"{patches.ASKPASS} -H sh -c cat", {"_stdin": ["s3cret", "a"]})
     command, _ = connector.run_shell_command(StringCommand("id"), _sudo=True, _sudo_user="www")
     assert command == f"{patches.ASKPASS} -H -u www sh -c id", "an own step does not become root"
-
-
-def test_a_function_corrects_the_configuration_of_ssh(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(SSHConfig, "lookup", SSHConfig.lookup)
-    patches.correct_ssh_configuration(lambda name, values: values.update(user=name))
-    assert SSHConfig.from_text("Port 7").lookup("db") == {
-        "hostname": "db",
-        "port": "7",
-        "user": "db",
-    }

@@ -51,7 +51,6 @@ def test_a_deploy_prints_its_phases_and_the_result(home: Home) -> None:
     assert phases[:4] == ["read the hosts", "packages", "system", "firewall"]
     assert "Starting operation" not in done.stderr, "that is for the log"
     assert "writes (primary)" in done.stdout
-    assert (home.path / ".ssh/known_hosts").exists(), "without it, pyinfra cannot connect"
     (log,) = home.path.glob(".local/state/pgha/*/*.log")
     assert "Starting operation: Install packages" in log.read_text()
 

@@ -1,0 +1,127 @@
+"""The connection of a script to a host: ssh logs in, and pyinfra sends its commands through it.
+
+ssh runs as the master of a shared connection. paramiko provides only the channels.
+"""
+
+import os
+import shutil
+import socket
+import subprocess
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory, TemporaryFile, gettempdir
+from typing import IO, Any
+
+import gevent
+from pyinfra.api import Host
+
+from operations.util import ssh, ssh_keys
+from operations.util.errors import report_errors
+
+AUTHENTICATION_SECONDS = 30
+KEEPALIVE_SECONDS = 30
+# ssh must end with this process, even after SIGKILL, since the hosts then release the lock. So it
+# is stopped when the pipe on stdin closes. It must survive Ctrl-C, after which a run cleans up.
+WHILE_STDIN_IS_OPEN = (
+    """trap '' INT; exec 3<&0 </dev/null; { read -r _ <&3; kill $$; } & exec "$@" """
+)
+
+
+@report_errors()
+def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
+    """Return the master's socket, and a pipe that keeps it running; raises ConnectionError.
+
+    None means that only paramiko can log in.
+    """
+    if not shutil.which("ssh"):
+        return None
+    try:
+        return _with_right_key(host)
+    except ConnectionError as error:
+        stderr = error.args[0]
+        key = ssh.file(host, "ssh_key")
+        # paramiko accepts more key files, such as one that others can read.
+        is_unusable = key and key.suffix != ".pub" and f'Load key "{key}"' in os.fsdecode(stderr)
+        needs_paramiko = is_unusable or host.data.get("ssh_paramiko_connect_kwargs")
+        if needs_paramiko and b"Host key verification failed" not in stderr:
+            return None
+        raise ConnectionError(ssh.reason(stderr) or "no answer") from None
+
+
+def data_for_paramiko(host: Host) -> dict[str, str]:
+    """Return the data with which paramiko accepts no other host key than ssh has just accepted."""
+    if not shutil.which("ssh"):
+        (Path.home() / ".ssh").mkdir(mode=0o700, exist_ok=True)
+        return {}
+    configured = ssh.configuration(host)["userknownhostsfile"].split()[0]
+    is_off = ssh.host_key_checking(host) in ("no", "off", "false")
+    return {
+        "ssh_known_hosts_file": str(ssh.file(host, "ssh_known_hosts_file") or configured),
+        "ssh_strict_host_key_checking": "no" if is_off else "yes",
+    }
+
+
+def _with_right_key(host: Host) -> tuple[socket.socket, IO[bytes]]:
+    """Log in. If the agent has more keys than sshd allows, try the files, and then each key."""
+    try:
+        return _start(host)
+    except ConnectionError as error:
+        if ssh.reason(error.args[0]) != ssh.TOO_MANY_KEYS:
+            raise
+        keys = reversed(ssh_keys.of_agent(ssh.configuration(host)))
+        for choice in ([], *(["-i", str(ssh_keys.public_file(key))] for key in keys)):
+            ssh.identities[host.name] = ["-oIdentitiesOnly=yes", *choice]
+            with suppress(ConnectionError):
+                return _start(host)
+        del ssh.identities[host.name]
+        raise
+
+
+def _start(host: Host) -> tuple[socket.socket, IO[bytes]]:
+    """Start the master, and wait for its login; raises ConnectionError with ssh's stderr."""
+    options = _options(host)
+    seconds = int(options["ConnectTimeout"]) + AUTHENTICATION_SECONDS
+    too_late = ConnectionError(f"no login in {seconds} s".encode())
+    parent = None if len(gettempdir()) < 60 else "/tmp"  # noqa: S108  # a socket's path is limited
+    with TemporaryDirectory(dir=parent) as folder, TemporaryFile() as stderr, ExitStack() as undo:
+        path = Path(folder, "ssh")
+        words = ssh.login(host, options, "-N", "-S", str(path))
+        process: Any = subprocess.Popen(
+            ["sh", "-c", WHILE_STDIN_IS_OPEN, "sh", *words],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=stderr,
+            start_new_session=words[0] != "ssh",  # with SSH_ASKPASS
+        )
+        undo.callback(process.stdin.close)
+        with gevent.Timeout(seconds, too_late):
+            while not path.exists():  # ssh creates it after the login
+                if process.poll() is not None:
+                    stderr.seek(0)
+                    raise ConnectionError(stderr.read())
+                gevent.sleep(0.005)
+        control = socket.socket(socket.AF_UNIX)
+        control.connect(str(path))
+        undo.pop_all()
+        return control, process.stdin
+
+
+def _options(host: Host) -> dict[str, Any]:
+    values = ssh.configuration(host)
+    options: dict[str, Any] = {
+        "ControlMaster": "yes",
+        "ControlPersist": "no",
+        "NumberOfPasswordPrompts": "0",  # all hosts would ask at the same time
+        "ForwardAgent": "yes" if host.data.get("ssh_forward_agent") else "no",
+        "ConnectTimeout": values["connecttimeout"],
+    }
+    if options["ConnectTimeout"] == "none":
+        options["ConnectTimeout"] = round(host.state.config.CONNECT_TIMEOUT or 10)
+    if not 0 < int(values["serveraliveinterval"]) <= KEEPALIVE_SECONDS:
+        # Firewalls forget idle connections. hanging.py decides when a host has stopped answering.
+        options |= {"ServerAliveInterval": KEEPALIVE_SECONDS, "ServerAliveCountMax": 1000}
+    # OpenSSH 9.0 to 9.8 prefer sntrup761, which computes for 0.1 s for each host.
+    default = ssh.configuration_for("-F", os.devnull, "host")["kexalgorithms"]
+    if values["kexalgorithms"] == default and default.startswith("sntrup761"):
+        options["KexAlgorithms"] = "^curve25519-sha256"
+    return options
