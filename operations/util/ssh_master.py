@@ -13,6 +13,7 @@ from tempfile import TemporaryDirectory, TemporaryFile, gettempdir
 from typing import IO, Any
 
 import gevent
+from gevent.lock import Semaphore
 from pyinfra.api import Host
 
 from operations.util import ssh, ssh_keys
@@ -25,6 +26,8 @@ KEEPALIVE_SECONDS = 30
 WHILE_STDIN_IS_OPEN = (
     """trap '' INT; exec 3<&0 </dev/null; { read -r _ <&3; kill $$; } & exec "$@" """
 )
+
+_reading_defaults = Semaphore()
 
 
 @report_errors()
@@ -121,7 +124,8 @@ def _options(host: Host) -> dict[str, Any]:
         # Firewalls forget idle connections. hanging.py decides when a host has stopped answering.
         options |= {"ServerAliveInterval": KEEPALIVE_SECONDS, "ServerAliveCountMax": 1000}
     # OpenSSH 9.0 to 9.8 prefer sntrup761, which computes for 0.1 s for each host.
-    default = ssh.configuration_for("-F", os.devnull, "host")["kexalgorithms"]
+    with _reading_defaults:  # only once
+        default = ssh.configuration_for("-F", os.devnull, "host")["kexalgorithms"]
     if values["kexalgorithms"] == default and default.startswith("sntrup761"):
         options["KexAlgorithms"] = "^curve25519-sha256"
     return options

@@ -1,9 +1,7 @@
-"""Tasks with a script log in with paramiko, and the others with ssh. Both must agree."""
+"""The inventory's data for logins: tasks with a script and those without must agree."""
 
-import os
-import shutil
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -34,7 +32,7 @@ class Setup:
     + reason: what both ways report, if they must fail
     """
 
-    data: dict[str, str] = field(default_factory=dict)
+    data: Mapping[str, object] = field(default_factory=dict)
     agent: list[str] = field(default_factory=list)
     config: str = ""
     known: str = "host"
@@ -119,7 +117,44 @@ SETUPS = {
     ),
     "a known host key, and strict checking": Setup(KEY, config=STRICT),
     "a changed host key": Setup(KEY, known="other0", reason="has changed"),
+    "the public half of a key in the agent": Setup({"ssh_key": "{keys}/right.pub"}, ["right"]),
+    "an agent that the inventory forbids": Setup(
+        {"ssh_allow_agent": False}, ["right"], reason=DENIED
+    ),
+    "a configuration in the home directory": Setup(
+        KEY | ALIAS | {"ssh_config_file": "~/shop/keys/own-config"}
+    ),
+    "a configuration that ssh cannot read": Setup(
+        KEY, config="UseKeychain yes", reason="line 1: Bad configuration option: usekeychain"
+    ),
+    "known hosts in the inventory": Setup(
+        KEY | {"ssh_known_hosts_file": "keys/100% known"}, reason="has changed"
+    ),
+    "a RemoteCommand": Setup(KEY, config="RemoteCommand tmux\nRequestTTY yes"),
 }
+# Only paramiko can use these. ssh has checked the host key before.
+LOOSE = {"ssh_key": "{keys}/readable"}
+FOR_PARAMIKO = {"ssh_paramiko_connect_kwargs": {"key_filename": "keys/right"}}
+ONLY_SCRIPTS = {
+    "a key that others can read": Setup(LOOSE),
+    "a key that others can read, and an unknown host key": Setup(LOOSE, known=""),
+    "a key that others can read, and a changed host key": Setup(
+        LOOSE, known="other0", reason="has changed"
+    ),
+    "a key without its last line end": Setup({"ssh_key": "{keys}/stripped"}),
+    "arguments for paramiko": Setup(FOR_PARAMIKO),
+    "arguments for paramiko, and a revoked host key": Setup(
+        FOR_PARAMIKO, config="RevokedHostKeys {keys}/host.pub", reason="verification failed"
+    ),
+}
+CASES = [
+    *(
+        pytest.param(setup, task, id=f"{name}-{task}")
+        for name, setup in SETUPS.items()
+        for task in ("status", "psql")
+    ),
+    *(pytest.param(setup, "status", id=name) for name, setup in ONLY_SCRIPTS.items()),
+]
 
 
 @pytest.fixture(scope="module")
@@ -128,32 +163,34 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, int
     sshd.create_keys(keys)
     with sshd.running(keys) as port:
         (keys / "included").write_text(DB.format(port=port))
+        (keys / "own-config").write_text(f"{DB.format(port=port)} UserKnownHostsFile /dev/null")
+        (keys / "100% known").write_text(f"* {(keys / 'other0.pub').read_text()}")
+        key = (keys / "right").read_text()
+        for name, text, mode in (("readable", key, 0o644), ("stripped", key.strip(), 0o600)):
+            (keys / name).write_text(text)
+            (keys / name).chmod(mode)
         yield keys, port
 
 
-def prepare(home: Path, setup: Setup, keys: Path, port: int) -> None:
-    """Write the user's files, and the folder shop."""
+def prepare(home: Path, setup: Setup, keys: Path, port: int) -> dict[str, str]:
+    """Write the user's files, and the folder shop. Return the user's variables."""
     values = {"keys": keys, "port": port, "closed": sshd.free_port()}
-    for folder in (".ssh", "bin", "shop"):
-        (home / folder).mkdir()
+    (home / "shop").mkdir()
     (home / "shop/keys").symlink_to(keys)
-    # ssh finds the home directory in /etc/passwd. It must read nothing of the real one.
-    usual = f"Host *\n UserKnownHostsFile {home}/.ssh/known_hosts\n IdentityFile {home}/.ssh/id\n"
-    (home / ".ssh/config").write_text(f"{setup.config.format(**values)}\n{usual}")
-    program = home / "bin/ssh"
-    program.write_text(f'#!/bin/sh\nexec {shutil.which("ssh")} -F {home}/.ssh/config "$@"\n')
-    program.chmod(0o755)
-    given = {name: value.format(**values) for name, value in setup.data.items()}
+    given = {
+        name: value.format(**values) if isinstance(value, str) else value
+        for name, value in setup.data.items()
+    }
     data = {"address": "10.0.0.11", "ssh_hostname": "127.0.0.1", "ssh_port": port} | given
-    host = ("db1", {name: value for name, value in data.items() if value})
+    host = ("db1", {name: value for name, value in data.items() if value != ""})
     (home / "shop/inventory.py").write_text(f"postgres = etcd = haproxy = pgbackrest = [{host}]\n")
+    return sshd.use_home(home, setup.config.format(**values))
 
 
-@pytest.mark.parametrize("task", ["status", "psql"])
-@pytest.mark.parametrize("name", SETUPS)
-def test_both_ways_log_in_or_give_the_same_reason(name, task, server, tmp_path):
-    setup, (keys, port) = SETUPS[name], server
-    prepare(tmp_path, setup, keys, port)
+@pytest.mark.parametrize(("setup", "task"), CASES)
+def test_both_ways_log_in_or_give_the_same_reason(setup, task, server, tmp_path):
+    keys, port = server
+    variables = prepare(tmp_path, setup, keys, port)
     if setup.known:
         key = (keys / f"{setup.known}.pub").read_text()
         (tmp_path / ".ssh/known_hosts").write_text(f"[127.0.0.1]:{port},[localhost]:{port} {key}")
@@ -162,9 +199,8 @@ def test_both_ways_log_in_or_give_the_same_reason(name, task, server, tmp_path):
         tempfile.TemporaryDirectory() as short,  # the path of a socket has at most 107 bytes
         sshd.agent(Path(short, "agent"), [keys / each for each in setup.agent]),
     ):
-        variables = {"SSH_AUTH_SOCK": f"{short}/agent", "XDG_CACHE_HOME": ""}
-        path = f"{tmp_path}/bin:{os.environ['PATH']}"
-        done = Home(tmp_path).pgha("-c", "shop", task, PATH=path, **variables)
+        variables["SSH_AUTH_SOCK"] = f"{short}/agent"
+        done = Home(tmp_path).pgha("-c", "shop", task, **variables)
     assert "Traceback" not in done.stderr
     if setup.reason:
         assert done.returncode == 1
