@@ -27,7 +27,7 @@ def create(inventory: Path, name: str) -> TextIO:
     for old in sorted(folder.glob("*.log"))[:-KEPT_LOGS]:
         old.unlink(missing_ok=True)
     path = folder / f"{time.strftime('%Y%m%d-%H%M%S')}-{name}-{os.getpid()}.log"
-    _opened.append(path.open("x", buffering=1))
+    _opened.append(path.open("x", buffering=1, encoding="utf-8", errors="backslashreplace"))
     return _opened[-1]
 
 

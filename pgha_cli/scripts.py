@@ -14,10 +14,11 @@ import click
 import pyinfra
 from pyinfra.api.output import set_echo, set_formatter
 from pyinfra_cli.cli import cli as pyinfra_command
-from pyinfra_cli.exceptions import UnexpectedMixin
+from pyinfra_cli.exceptions import UnexpectedExternalError, UnexpectedMixin
 
 from operations.util.failures import LastErrors
 from operations.util.screen import Screen
+from pgha.inventory import user_files
 from pgha_cli import PROJECT, ending, log
 from pyinfra_pgha import project
 from pyinfra_pgha import scripts as own_scripts
@@ -84,11 +85,17 @@ def _script_and_config(folder: Path, script: str, has_own_steps: bool) -> list[s
 def _is_project(folder: Path) -> bool:
     """Return whether a folder has a deploy.py that calls pgha; refuse one without its config.py."""
     script = folder / "deploy.py"
+    user_files.check_file(script)
     if not project.calls_deploy(script, folder):
         if script.exists() and not (folder / "operations" / "preflight").exists():  # a checkout
             click.echo(f"{script} does not call deploy_cluster(), so it is left out", err=True)
         return False
-    if not own_scripts.is_configured(folder):
+    user_files.check_file(folder / "config.py")
+    try:
+        is_configured = own_scripts.is_configured(folder)
+    except SyntaxError as error:
+        raise user_files.mistake(folder / "config.py", error) from None
+    if not is_configured:
         raise click.ClickException(project.NO_CONFIGURATION)
     return True
 
@@ -103,6 +110,17 @@ def _set_up_pyinfra() -> None:
 
 
 def _message(error: click.ClickException | None) -> str:
+    if isinstance(error, UnexpectedExternalError):
+        if isinstance(error.exception, UnexpectedExternalError):  # in a file that it includes
+            return _message(error.exception)
+        if _is_own_mistake(error):
+            return str(user_files.mistake(Path(error.filename), error.exception))
     if isinstance(error, UnexpectedMixin):
         return f"{type(error.exception).__name__}: {error.exception}"
     return error.message if error else ""
+
+
+def _is_own_mistake(error: UnexpectedExternalError) -> bool:
+    """Return whether an exception comes from a file of the user, and not from pgha."""
+    is_ours = Path(error.filename).resolve().parent in (PROJECT, PROJECT / "day2")
+    return not is_ours and str(PROJECT / "operations") not in error.get_traceback()

@@ -67,6 +67,6 @@ def _sources(package: ModuleType) -> dict[str, str]:
     root = Path(*common.__path__).parent
     paths = (path for each in (common, package) for path in Path(*each.__path__).glob("*.py"))
     return {
-        str(path.relative_to(root.parent)): path.read_text()
+        str(path.relative_to(root.parent)): path.read_text(encoding="utf-8")
         for path in (root / "__init__.py", *sorted(paths))
     }

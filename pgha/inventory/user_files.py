@@ -1,4 +1,4 @@
-"""The Python files that users write: the inventory, and the settings beside it."""
+"""The Python files that users write: the inventory, the settings, config.py and deploy.py."""
 
 import runpy
 import traceback
@@ -17,7 +17,7 @@ def check(inventory: Path) -> None:
     if inventory.suffix != ".py" or not inventory.is_file():
         return  # pyinfra also accepts names of hosts
     for path in (inventory, *sorted(inventory.parent.glob("group_data/*.py"))):
-        _check_file(path)
+        check_file(path)
     addresses: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
     for name, data in hosts(inventory):
         for key in {"address", "ssh_hostname"} & data.keys():
@@ -48,13 +48,24 @@ def _run(inventory: Path) -> dict[str, Any]:
     except Exception as error:
         if isinstance(error, ClusterError) or type(error).__module__.startswith("pyinfra"):
             raise
-        frames = traceback.extract_tb(error.__traceback__)
-        line = next((f.lineno for f in reversed(frames) if f.filename == str(inventory)), 1)
-        problem = f"{type(error).__name__}: {error}"
-        raise ClusterError(f"{inventory}, line {line}: {problem}", "Correct this line.") from None
+        raise mistake(inventory, error) from None
 
 
-def _check_file(path: Path) -> None:
+def mistake(path: Path, error: Exception) -> ClusterError:
+    """Return the error for an exception while a file ran."""
+    if isinstance(error, SyntaxError) and error.filename:  # in a file that it imports
+        problem = f"{error.filename}, line {error.lineno}: {error.msg}"
+        return ClusterError(problem, "Correct this line.")
+    frames = traceback.extract_tb(error.__traceback__)
+    line = next((f.lineno for f in reversed(frames) if Path(f.filename) == path), 1)
+    problem = f"{type(error).__name__}: {error}"
+    return ClusterError(f"{path.absolute()}, line {line}: {problem}", "Correct this line.")
+
+
+def check_file(path: Path) -> None:
+    """Refuse (ClusterError) a file that Python cannot read. It may be missing."""
+    if not path.is_file():
+        return
     content = path.read_bytes()
     if content.startswith(BYTE_ORDER_MARK):
         raise ClusterError(

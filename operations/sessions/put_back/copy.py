@@ -33,7 +33,7 @@ UNQUALIFIED = r'(function [^.(]+\(.*|(relation|type) "[^.]+"|operator) does not 
 
 def sql(name: str) -> str:
     """Return the SQL in a file of templates/put_back."""
-    return (PROJECT / "templates" / "put_back" / f"{name}.sql").read_text()
+    return (PROJECT / "templates" / "put_back" / f"{name}.sql").read_text(encoding="utf-8")
 
 
 @dataclass(frozen=True)
