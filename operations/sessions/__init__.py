@@ -147,7 +147,7 @@ def find_member(cluster: Cluster, is_replica: bool = False) -> str:
 def start(name: str, words: Sequence[str], user: str = "postgres", **streams: Any) -> Process:
     """Start a program on a host, without a terminal. Its stdin is a pipe."""
     command, password = _sudo(words, user), ""
-    if name in _without_sudo or os.environ.get(connection.SUDO_PASSWORD):
+    if name in _without_sudo or connection.given_sudo_password(name):
         password = f"{connection.sudo_password(name)}\n"
         command = shlex.join(["sh", "-c", _sudo(words, user, f"{{ {ASKPASS}") + "; }"])
     begin()

@@ -10,11 +10,11 @@ from getpass import getpass
 from typing import Any, TypeVar
 
 from gevent import Timeout
-from pyinfra import host, state
+from pyinfra import host, inventory, state
 from pyinfra.api import Host
 
 import facts
-from operations.util import patches, screen, ssh_master
+from operations.util import masking, patches, screen, ssh_master
 from operations.util.run_state import per_run
 from pgha import tasks
 from pgha.errors import ClusterError
@@ -51,6 +51,13 @@ def configure(config: Any) -> None:
     patches.remember_connectors()
     patches.skip_source_of_callers()
     patches.log_in_with_ssh(ssh_master.connect, ssh_master.data_for_paramiko)
+    patches.after_inventory(_protect_sudo_passwords)
+    masking.hide_logins()
+
+
+def _protect_sudo_passwords() -> None:
+    for each in inventory:
+        patches.send_sudo_password(each)
 
 
 def arguments_of_reads() -> dict[str, Any]:
@@ -71,29 +78,38 @@ def leave_hanging(other: Host, cause: str) -> None:
     give_up(other, cause)
 
 
+def given_sudo_password(name: str) -> str:
+    """Return the password for sudo on a host: its own, or that of all hosts, or ""."""
+    own = inventory.get_host(name).data.get("_sudo_password")
+    return str(own or state.config.SUDO_PASSWORD or os.environ.get(SUDO_PASSWORD, ""))
+
+
 def sudo_password(name: str) -> str:
     """Return the password that sudo on a host needs. A user at a terminal is asked for it once."""
-    password = state.config.SUDO_PASSWORD or os.environ.get(SUDO_PASSWORD)
-    if not password and (os.isatty(0) or os.isatty(2)):
+    if not given_sudo_password(name) and (os.isatty(0) or os.isatty(2)):
         screen.clear()
-        password = getpass("sudo password: ")
-    if not password:
+        os.environ[SUDO_PASSWORD] = getpass("sudo password: ")
+    if not given_sudo_password(name):
         option = "" if tasks.has_own_commands else " add --same-sudo-password,"
         raise ClusterError(
             f"{name}: no sudo without a password",
             f"Run this at a terminal,{option} or set {SUDO_PASSWORD}. Or allow it (NOPASSWD).",
         )
-    os.environ[SUDO_PASSWORD] = password
-    return password
+    if state.config.SUDO_PASSWORD:
+        os.environ[SUDO_PASSWORD] = state.config.SUDO_PASSWORD
+    return given_sudo_password(name)
 
 
 def unlock_sudo(names: Collection[str]) -> None:
-    """Use the password for sudo on some hosts; raises ClusterError if this one refuses it."""
-    patches.use_sudo_password(sudo_password(host.name), names)
+    """Use the passwords for sudo on some hosts; raises ClusterError if this one refuses its own."""
+    sudo_password(host.name)
+    for name in names:
+        patches.send_sudo_password(inventory.get_host(name), given_sudo_password(name))
     if not host.run_shell_command("true", _sudo=True)[0]:
         raise ClusterError(
             f"sudo on {host.name} did not accept the password",
-            "Log in there with ssh, and try `sudo true`. All hosts need the same password.",
+            "Log in there with ssh, and try `sudo true`. A host with another password than the"
+            " others needs _sudo_password in its data.",
         )
 
 

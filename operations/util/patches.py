@@ -3,7 +3,7 @@
 import socket
 import struct
 import sys
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache, partial
 from inspect import Traceback
@@ -19,9 +19,14 @@ from pyinfra import inventory, state
 from pyinfra.api import Host, QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.api.state import StateHostMeta, StateHostResults
+from pyinfra.connectors import ssh
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.sshuserclient.client import get_host_keys
-from pyinfra.connectors.util import make_unix_command
+from pyinfra.connectors.util import (
+    CommandOutput,
+    execute_command_with_sudo_retry,
+    make_unix_command_for_host,
+)
 from pyinfra.context import ctx_inventory, ctx_state
 
 from pgha.errors import ClusterError
@@ -35,7 +40,18 @@ ASKPASS = (
     """ (umask 077; printf '#!/bin/sh\\nexec printenv P\\n' >"$SUDO_ASKPASS.$$") &&"""
     ' chmod u+x "$SUDO_ASKPASS.$$" && mv "$SUDO_ASKPASS.$$" "$SUDO_ASKPASS"; fi; exec sudo -A -p P'
 )
-UNUSUAL_SUDO = ("_get_pty", "_su_user", "_use_sudo_login", "_preserve_sudo_env")
+PROMPTED = "prompted_sudo_password"
+# The global arguments that pyinfra applies to the command that sudo runs.
+INSIDE_SUDO = {
+    "_env",
+    "_chdir",
+    "_shell_executable",
+    "_su_user",
+    "_su_password",
+    "_su_shell",
+    "_use_su_login",
+    "_preserve_su_env",
+}
 # From OpenSSH's PROTOCOL.mux: after these requests, a master passes on the messages of channels.
 MUX_HELLO = struct.pack(">II", 0x00000001, 4)
 MUX_PROXY = struct.pack(">II", 0x1000000F, 0)
@@ -202,24 +218,59 @@ def around_commands(host: Host, wrapper: Callable[[Host, Callable[[], Any]], Any
             vars(host)[method.__name__] = partial(call, method)
 
 
-def use_sudo_password(password: str, names: Collection[str]) -> None:
-    """Give sudo on some hosts a password. Over SSH, pyinfra would put it into each command line."""
-    for host in (inventory.get_host(name) for name in names):
-        host.connector_data["prompted_sudo_password"] = password
-        if isinstance(host.connector, SSHConnector):
-            vars(host.connector)["run_shell_command"] = partial(_run, host.connector, password)
+def send_sudo_password(host: Host, password: str = "") -> None:
+    """Send sudo's password on stdin. Over SSH, pyinfra would put it into each command line.
+
+    + password: for the commands that have no `_sudo_password`. Without one, pyinfra asks.
+    """
+    if password:
+        host.connector_data[PROMPTED] = password
+    if isinstance(host.connector, SSHConnector):
+        vars(host.connector)["run_shell_command"] = partial(_run, host.connector)
+        # After its question, pyinfra would repeat a command in its own way. `_run` repeats it.
+        vars(ssh)["execute_command_with_sudo_retry"] = lambda _host, _options, execute: execute()
 
 
-def _run(connector: SSHConnector, password: str, command: Any, **options: Any) -> Any:
-    # A user's own steps may have these. A terminal would show the password that stdin has.
-    is_unusual = any(options.get(key) for key in UNUSUAL_SUDO)
-    if not is_unusual and options.pop("_sudo", False):
-        stdin = options.get("_stdin") or []
-        lines = stdin.readlines() if hasattr(stdin, "readlines") else stdin
-        options["_stdin"] = [password, *([lines] if isinstance(lines, str) else lines)]
-        keys = ("_env", "_shell_executable", "_chdir")
-        inner = {key: options.pop(key) for key in keys if key in options}
-        user = ["-u", QuoteString(name)] if (name := options.pop("_sudo_user", "")) else []
-        command = StringCommand(ASKPASS, "-H", *user, make_unix_command(command, **inner))
-        options.pop("_sudo_password", None)
-    return SSHConnector.run_shell_command(connector, command, **options)
+def _run(connector: SSHConnector, command: Any, **options: Any) -> tuple[bool, CommandOutput]:
+    host = connector.host
+
+    def execute() -> tuple[int, CommandOutput]:
+        password = options.get("_sudo_password") or host.connector_data.get(PROMPTED)
+        line, arguments = command, options
+        # A terminal would show the password that stdin has.
+        if password and options.get("_sudo") and not options.get("_get_pty"):
+            line, arguments = _with_askpass(host, password, command, options)
+        succeeded, output = SSHConnector.run_shell_command(connector, line, **arguments)
+        return int(not succeeded), output
+
+    status, output = execute_command_with_sudo_retry(host, {}, execute)
+    return status == 0, output
+
+
+def _with_askpass(
+    host: Host, password: str, command: Any, options: dict[str, Any]
+) -> tuple[StringCommand, dict[str, Any]]:
+    """Return a command that calls sudo itself, and the options that remain for pyinfra."""
+    words: list[str | QuoteString] = [ASKPASS, "-H"]
+    if options.get("_use_sudo_login"):
+        words.append("-i")
+    if user := options.get("_sudo_user"):
+        words += ["-u", QuoteString(user)]
+    if options.get("_preserve_sudo_env"):
+        words.append("-E env -u P")
+    inside = {key: value for key, value in options.items() if key in INSIDE_SUDO}
+    outside = {key: value for key, value in options.items() if key not in (*inside, "_sudo")}
+    outside.pop("_sudo_password", None)
+    stdin = options.get("_stdin") or []
+    lines = stdin.readlines() if hasattr(stdin, "readlines") else stdin
+    outside["_stdin"] = [password, *([lines] if isinstance(lines, str) else lines)]
+    inner = make_unix_command_for_host(host.state, host, command, **inside)
+    return StringCommand(*words, inner), outside
+
+
+def mask_debug_file(mask: Callable[[str], str]) -> None:
+    """Let a function change the text of an exception, which pyinfra writes to pyinfra-debug.log."""
+    from pyinfra_cli.exceptions import UnexpectedMixin  # this import replaces Python's threads
+
+    describe = UnexpectedMixin.get_exception
+    UnexpectedMixin.get_exception = lambda self: mask(describe(self))

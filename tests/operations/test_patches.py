@@ -12,6 +12,7 @@ from pyinfra.api import Config, Inventory, State, StringCommand, connectors, uti
 from pyinfra.api.arguments import all_global_arguments
 from pyinfra.api.exceptions import ConnectError, DeployError
 from pyinfra.connectors.ssh import SSHConnector
+from pyinfra.connectors.util import CommandOutput
 from pyinfra.context import ctx_inventory, ctx_state
 
 from operations.util import patches
@@ -117,14 +118,29 @@ def test_a_host_that_is_down_fails_at_once(state: State) -> None:
         host.connect(raise_exceptions=True)
 
 
-def test_sudo_gets_the_password_from_stdin(state: State, monkeypatch: pytest.MonkeyPatch) -> None:
-    def sent(_: object, command: StringCommand, **options: Any) -> tuple[str, object]:
-        return command.get_raw_value(), options
+@pytest.mark.parametrize(
+    ("options", "rest"),
+    [
+        ({}, "sh -c id"),
+        ({"_sudo_user": "www"}, "-u www sh -c id"),
+        ({"_use_sudo_login": True}, "-i sh -c id"),
+        ({"_preserve_sudo_env": True}, "-E env -u P sh -c id"),
+        ({"_su_user": "www"}, "su www -c 'sh -c id'"),
+    ],
+)
+def test_sudo_gets_the_password_from_stdin(
+    options: dict[str, Any], rest: str, state: State, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sent = []
 
-    monkeypatch.setattr(SSHConnector, "run_shell_command", sent)
-    patches.use_sudo_password("s3cret", ["db1"])
-    connector: Any = state.inventory.get_host("db1").connector
-    command, options = connector.run_shell_command(StringCommand("cat"), _sudo=True, _stdin="a")
-    assert (command, options) == (f"{patches.ASKPASS} -H sh -c cat", {"_stdin": ["s3cret", "a"]})
-    command, _ = connector.run_shell_command(StringCommand("id"), _sudo=True, _sudo_user="www")
-    assert command == f"{patches.ASKPASS} -H -u www sh -c id", "an own step does not become root"
+    def run(_: object, command: StringCommand, **remaining: Any) -> tuple[bool, CommandOutput]:
+        sent.append((command.get_raw_value(), remaining))
+        return True, CommandOutput([])
+
+    monkeypatch.setattr(SSHConnector, "run_shell_command", run)
+    (host,) = state.inventory
+    patches.send_sudo_password(host, "s3cret")
+    host.run_shell_command(StringCommand("id"), _sudo=True, _stdin="a", **options)
+    ((command, remaining),) = sent
+    assert command == f"{patches.ASKPASS} -H {rest}"
+    assert remaining["_stdin"] == ["s3cret", "a"]
