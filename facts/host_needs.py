@@ -7,14 +7,15 @@ that uses this. The statements work on a replica, and run no code of a database'
 import json
 from typing import NamedTuple
 
+from pyinfra.api import StringCommand
 from typing_extensions import override
 
 from agents.findings.postgres import reason
 from facts.each_database import END, EachDatabase, unless_empty
 
 UNKNOWN = "unknown"
-# A FIFO has no size, and opening it would wait.
-READ = "'SELECT pg_read_binary_file(%1$L, 0, 1) WHERE (pg_stat_file(%1$L)).size > 0'"
+# This only opens the file, which an owner may have named. A FIFO has no size, and would wait.
+READ = "'SELECT pg_read_binary_file(%1$L, 0, 0) WHERE (pg_stat_file(%1$L)).size > 0'"
 SET = "'SET LOCAL %1$I = %2$L; RESET %1$I'"
 FILE_OPTIONS = "filename|passfile|sslcert|sslkey|sslrootcert|sslcrl"
 # PostgreSQL's own functions and dictionaries are the same in each database.
@@ -108,7 +109,9 @@ class Lack(NamedTuple):
 
 def _tried(entries: str, database: str) -> str:
     """Return a script that prints each `Lack`. PostgreSQL does not log an error that is caught."""
-    return f"""
+    return rf"""
+SELECT EXISTS (SELECT FROM pg_language WHERE lanname = 'plpgsql') AS can_try \gset
+\if :can_try
 SET pgha.home = :'home';
 DO $do$ DECLARE need record; lacks text := ''; BEGIN
     FOR need IN SELECT * FROM ({entries}) AS needs (object, kind, name, statement) LOOP
@@ -119,7 +122,9 @@ DO $do$ DECLARE need record; lacks text := ''; BEGIN
     END LOOP;
     PERFORM set_config('pgha.lacks', lacks, false);
 END $do$;
-SHOW pgha.lacks"""  # noqa: S608
+SHOW pgha.lacks;
+\endif
+"""  # noqa: S608
 
 
 class HostLacks(EachDatabase[Lack]):
@@ -127,7 +132,17 @@ class HostLacks(EachDatabase[Lack]):
 
     first = "\\getenv home HOME\n" + _tried(OF_SERVER, "''")
     query = unless_empty(_tried(OF_DATABASE, "current_database()"))
-    errors = "2>&1"
+    errors = ""
+
+    @override
+    def command(self, psql: str, port: int) -> StringCommand:
+        # Messages quote what owners have set. They are indented, so that none passes for a result.
+        return StringCommand(
+            "{ messages=$({",
+            super().command(psql, port),
+            "; } 2>&1 >&3);",
+            r"""printf '%s\n' "$messages" | sed 's/^/ /'; } 3>&1""",
+        )
 
     @override
     def process(self, output: list[str]) -> list[Lack]:

@@ -40,6 +40,9 @@ CREATE TABLESPACE space LOCATION '{FILES}/space';
 CREATE ROLE reader LOGIN; ALTER ROLE reader SET lc_monetary = 'cc.utf8';
 ALTER ROLE reader SET timezone = 'Own'; ALTER ROLE reader SET timezone_abbreviations = 'India';
 ALTER ROLE reader SET session_preload_libraries = auth_delay, "auto_explain";
+CREATE DATABASE plain;
+\connect -reuse-previous=on plain
+DROP EXTENSION plpgsql; CREATE TABLE used ();
 CREATE DATABASE "o'dd=";
 \connect -reuse-previous=on postgresql:///o%27dd%3D
 CREATE TABLE spaced TABLESPACE space AS SELECT 1;
