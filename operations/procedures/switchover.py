@@ -129,11 +129,13 @@ def prepare(node: Node, candidate: str | None) -> Commands:
     # What is on disk now need not be written during the switchover, while clients wait.
     problem = literal(f"could not complete a checkpoint within {CHECKPOINT_SECONDS} s")
     hint = literal(f"Try again. If it hangs, run `{command('switchover', force='yes')}`.")
-    yield postgresql.sql(node, [
+    checkpoint = postgresql.sql(node, [
         f"SET statement_timeout = '{CHECKPOINT_SECONDS}s';",
         "DO $$BEGIN CHECKPOINT; EXCEPTION WHEN query_canceled THEN"
         f" RAISE {problem} USING HINT = {hint}; END$$;",
     ])  # fmt: skip
+    # 2 means that psql got no session. A primary without a free connection needs this switchover.
+    yield StringCommand(checkpoint, "|| test $? = 2", **checkpoint.connector_arguments)
 
 
 @operation("Switch over")

@@ -3,7 +3,7 @@ facts:
   PatroniConfig: {}
   PatroniStatus: {node1: leader, node2: streaming synchronous lag=9, node3: streaming}
 commands:
-- command: cd / && env PGOPTIONS=SAFE_17 runuser -u postgres -- /usr/lib/postgresql/18/bin/psql -XAtq -p 5432 -v ON_ERROR_STOP=1
+- command: cd / && env PGOPTIONS=SAFE_17 runuser -u postgres -- /usr/lib/postgresql/18/bin/psql -XAtq -p 5432 -v ON_ERROR_STOP=1 || test $? = 2
   stdin: |-
     SET log_statement = 'none';
     SET log_min_duration_statement = -1;

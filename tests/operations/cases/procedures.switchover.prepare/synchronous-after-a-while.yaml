@@ -6,7 +6,7 @@ facts:
     - {node1: leader, node2: streaming synchronous, node3: streaming}
     - {node1: leader, node2: streaming synchronous, node3: streaming synchronous}
 commands:
-- command: cd / && env PGOPTIONS=SAFE_17 runuser -u postgres -- /usr/lib/postgresql/18/bin/psql -XAtq -p 5432 -v ON_ERROR_STOP=1
+- command: cd / && env PGOPTIONS=SAFE_17 runuser -u postgres -- /usr/lib/postgresql/18/bin/psql -XAtq -p 5432 -v ON_ERROR_STOP=1 || test $? = 2
   stdin: |-
     SET log_statement = 'none';
     SET log_min_duration_statement = -1;
