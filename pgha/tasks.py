@@ -154,12 +154,12 @@ TASKS = {task.name: task for task in (
     _query("accidents", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     _query("psql --at", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
     _query("try", uses=DATA, needs=REPOSITORY, runs_in=~UPGRADE),
-    Task("restore", "day2/restore.py", "target repository as_of timeline confirm", "target",
+    Task("restore", "day2/restore.py", "target repository as_of timeline confirm anyway", "target",
          needs=DATA, runs_in=USUAL | WAY_BACK | NO_PRIMARY, finishes=RESTORE, site="writing"),
     # Without a quorum, it can only cancel a restore that has stopped no member.
     Task("restore --undo", "day2/restore_undo.py", "target confirm", "target", needs=DATA,
          runs_in=USUAL | WAY_BACK | NO_PRIMARY | NO_QUORUM, finishes=RESTORE, site="writing"),
-    Task("clone", "day2/clone.py", "target as_of timeline confirm", "target", needs=DATA,
+    Task("clone", "day2/clone.py", "target as_of timeline confirm anyway", "target", needs=DATA,
          runs_in=USUAL | NO_PRIMARY, finishes=RESTORE, site="single"),
 
     Task("upgrade", "day2/upgrade.py", "reboot max_transaction_seconds anyway",

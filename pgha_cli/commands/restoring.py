@@ -92,10 +92,10 @@ def list_accidents(
 )
 @click.option("--new-hosts", is_flag=True, help="All hosts were lost: also deploy to the new ones.")
 @TIMELINE
-@options("repository", "as_of", "confirm")
+@options("repository", "as_of", "confirm", "anyway")
 def restore(
     target: str | None, before: str | None, preview: bool, undo: bool, repository: str | None,
-    new_hosts: bool, timeline: int | None, as_of: str | None, confirm: str | None,
+    new_hosts: bool, timeline: int | None, as_of: str | None, **more_data: str | None,
 ) -> None:  # fmt: skip
     """Restore the whole cluster to an earlier time, in place. The old data is kept.
 
@@ -119,7 +119,7 @@ def restore(
     if new_hosts and (undo or preview):
         raise click.UsageError("--new-hosts cannot be combined with --undo or --preview.")
     more = ["--dry"] if preview else []
-    data = {"target": target, "repository": repository, "as_of": as_of, "confirm": confirm}
+    data = {"target": target, "repository": repository, "as_of": as_of, **more_data}
     if new_hosts and target:
         _deploy_empty(target, as_of)
     run("restore --undo" if undo else "restore", data | {"timeline": timeline}, *more)
@@ -204,11 +204,8 @@ def test_backup(repository: str | None) -> None:
 @BEFORE
 @click.option("--preview", is_flag=True, help="Only show what the clone would do.")
 @TIMELINE
-@options("as_of", "confirm")
-def clone(
-    target: str | None, before: str | None, preview: bool, timeline: int | None,
-    as_of: str | None, confirm: str | None,
-) -> None:  # fmt: skip
+@options("as_of", "confirm", "anyway")
+def clone(target: str | None, before: str | None, preview: bool, **data: object) -> None:
     """Replace this cluster's data with a backup of another one.
 
     The setting `clone_source` names the other one.
@@ -218,5 +215,4 @@ def clone(
         pgha clone --before 7341-2-3E54DA8
     """
     more = ["--dry"] if preview else []
-    data = {"target": _target(target, before) or "latest", "as_of": as_of, "confirm": confirm}
-    run("clone", data | {"timeline": timeline}, *more)
+    run("clone", {"target": _target(target, before) or "latest", **data}, *more)

@@ -19,6 +19,7 @@ from pyinfra.api import Host
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.connectors.fake import FakeConnector
 
+from agents.findings.model import ARCHIVE, RETURN, TAKE_OVER, Unmet
 from agents.site_guard import protocol
 from agents.site_guard.lag import Lag
 from facts import readiness
@@ -29,6 +30,7 @@ from facts.files import ComponentState, UnitState
 from facts.foreign import ForeignSoftware
 from facts.gate import Gate
 from facts.host import DataDirectory, HostIdentity
+from facts.host_needs import Lack
 from facts.sites import Sites
 from operations import checks, run, sessions
 from operations.checks import reads
@@ -54,6 +56,7 @@ from tests.support.clusters import ADDRESSES
 PREFIX = "@fake/"
 NODES = ("node1", "node2", "node3")
 PLAN = MajorPlan(18, 19, f"{PREFIX}node2", f"{PREFIX}node3", "7", "2026-03-01 12:00:00 UTC")
+NEEDS = {"gate": TAKE_OVER, "start": RETURN, "archive": ARCHIVE}
 PROMPTED = "prompted_sudo_password"
 
 is_reading: list[str] = []
@@ -68,6 +71,8 @@ class Simulation:
     + down: the hosts that are unreachable
     + stopped: the members whose Patroni does not run
     + shut_out: the hosts to which the others have closed their ports
+    + states: by member, its state if that is not the usual one
+    + faults: by host, what is wrong there; `has` is called with the possible words
     + updates: the packages for which all hosts have an update
     + upgrade: by member, the state of its part in the major upgrade PLAN
     + versions: by member, that of its data if it is not 18
@@ -85,6 +90,8 @@ class Simulation:
     down: list[str] = field(default_factory=list)
     stopped: list[str] = field(default_factory=list)
     shut_out: list[str] = field(default_factory=list)
+    states: dict[str, str] = field(default_factory=dict)
+    faults: dict[str, list[str]] = field(default_factory=dict)
     etcd: list[str] = field(default_factory=lambda: [*NODES])
     updates: list[str] = field(default_factory=list)
     upgrade: dict[str, str] = field(default_factory=dict)
@@ -116,6 +123,9 @@ class Simulation:
         """Return whether a host does not have what a fact reads yet."""
         return False
 
+    def has(self, host: str, fault: str) -> bool:
+        return fault in self.faults.get(host.removeprefix(PREFIX), ())
+
     # --- facts: each method has the name of its class -----------------------------------------
 
     def PatroniStatus(self, host: str, urls: dict[str, str]) -> list[PatroniMember]:
@@ -135,6 +145,10 @@ class Simulation:
         member = replace(member, is_paused=self.is_paused)
         if name in (*self.down, *self.stopped):
             return PatroniMember(PREFIX + name, "replica", "unreachable")
+        if name in self.states:
+            return replace(member, role="replica", state=self.states[name])
+        if self.has(name, "lag"):
+            return replace(member, lag=1 << 40)
         if name == self.primary:
             return replace(member, role="leader", state="running", replayed=None)
         alone = replace(member, role="replica", state="in archive recovery")
@@ -164,8 +178,14 @@ class Simulation:
     def WalDisk(self, _: str, **__: Any) -> None:
         return None
 
-    def UnmetNeeds(self, _: str, **__: Any) -> readiness.Tested:
-        return readiness.Tested([])
+    def UnmetNeeds(self, host: str, **__: Any) -> readiness.Tested | None:
+        unmet = [Unmet(need, stage, "it is broken") for need, stage in NEEDS.items()]
+        unmet = [each for each in unmet if self.has(host, each.need)]
+        return None if self.has(host, "no test") else readiness.Tested(unmet)
+
+    def HostLacks(self, host: str, **__: Any) -> list[Lack] | None:
+        optional = Lack("app", "a foreign server", "file", ".pgpass", "58P01", "no such file")
+        return None if self.has(host, "no test") else [optional]
 
     def PoolerRows(self, _: str, **__: Any) -> list[Any]:
         return []
@@ -174,7 +194,7 @@ class Simulation:
 
     def PoolAction(self, host: str, action: str) -> bool:
         self.note(host, action)
-        return True
+        return not self.has(host, "pools")
 
     def RunningVersions(self, _: str, **__: Any) -> dict[str, str]:
         return {"postgresql": "18.1", "patroni": "4.1.0"}
@@ -196,7 +216,7 @@ class Simulation:
         return [EtcdMember(n, PREFIX + n, f"https://{ADDRESSES[n]}:2380") for n in self.etcd]
 
     def EtcdVotes(self, _: str, endpoints: str) -> dict[str, bool]:
-        down = [ADDRESSES[name] for name in self.down]
+        down = [ADDRESSES[name] for name in NODES if name in self.down or self.has(name, "etcd")]
         return {url: url[8:].partition(":")[0] not in down for url in endpoints.split(",")}
 
     def EtcdValue(self, _: str, **__: Any) -> str:
@@ -245,8 +265,8 @@ class Simulation:
             found[f"{data_dir}.before-20260201T000000Z"] = {**found[data_dir], "state": old}
         return {
             "plan": self.plans.get(host, {}), "mark": self.marks.get(host, ""),
-            "patroni": "inactive" if host in self.stopped else "active", "free_mib": 9000,
-            "directories": found, "immovable": "",
+            "patroni": "inactive" if host in self.stopped else "active", "immovable": "",
+            "free_mib": 1 if self.has(host, "space") else 9000, "directories": found,
         }  # fmt: skip
 
     def FilesAndUnits(self, host: str, units: list[str], **__: Any) -> ComponentState:
@@ -281,18 +301,20 @@ class Simulation:
     def UnloggedTables(self, host: str, **__: Any) -> list[str]:
         return self.unlogged if host == self.primary else []
 
-    def OldestTransaction(self, _: str, **__: Any) -> None:
-        return None
+    def OldestTransaction(self, host: str, **__: Any) -> dict[str, Any] | None:
+        return {"role": "app", "seconds": 900, "pid": 7} if self.has(host, "transaction") else None
 
     def OutdatedExtensions(self, _: str, **__: Any) -> list[str]:
         return []
 
-    HostLacks = VersionedObjects = OutdatedExtensions
+    VersionedObjects = OutdatedExtensions
 
     def DataAdditions(self, host: str, **__: Any) -> Additions:
         return Additions(self.added.get(host, []), [], [])
 
     def StartError(self, host: str) -> str:
+        if self.has(host, "slow"):
+            return "its trial did not end within 20 s"
         return "a file is wrong" if host in self.unstartable else ""
 
     def UpgradableServer(self, _: str, **__: Any) -> dict[str, Any]:
@@ -388,6 +410,8 @@ class Simulation:
             status = 77 * bool(self.sudo_password)
         else:
             self.note(host, command)
+            if "patronictl restart" in command:
+                self.states.pop(host, None)
         reads = f'read -r line; [ "$line" = "{self.sudo_password}" ] || exit 1;'
         return ["sh", "-c", f"{reads * (bool(self.sudo_password) and not status)} exit {status}"]
 

@@ -11,7 +11,7 @@ from datetime import UTC, datetime
 from facts.patroni import PatroniStatus
 from facts.restorable import Restorable, RestorableBackups
 from facts.restore import RestoreState
-from operations import preflight, run
+from operations import guards, preflight, run
 from operations.patroni import additions
 from operations.pgbackrest import claim
 from operations.preflight.confirm import require_confirmation
@@ -246,7 +246,7 @@ def _require_space(cluster: Cluster, path: RecoveryPath, hosts: Mapping[str, Res
     data = cluster.postgresql.data_dir
     for name, progress in hosts.items():
         if progress["free_mib"] < needed:
-            raise ClusterError(
+            guards.refuse(
                 f"{name} has {progress['free_mib']} MiB free beside {data}, but a second copy of"
                 f" the data needs {needed} MiB",
                 "Enlarge that file system, or remove the old data of earlier restores:"
