@@ -42,17 +42,25 @@ def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
         return _with_right_key(host)
     except ConnectionError as error:
         stderr = error.args[0]
-        key = ssh.file(host, "ssh_key")
-        # paramiko accepts more key files, such as one that others can read.
-        is_unusable = key and key.suffix != ".pub" and f'Load key "{key}"' in os.fsdecode(stderr)
-        needs_paramiko = is_unusable or host.data.get("ssh_paramiko_connect_kwargs")
-        if needs_paramiko and b"Host key verification failed" not in stderr:
+        if _needs_paramiko(host, os.fsdecode(stderr)):
             return None
         raise ConnectionError(ssh.reason(stderr) or "no answer") from None
 
 
+def _needs_paramiko(host: Host, stderr: str) -> bool:
+    if "Host key verification failed" in stderr:
+        return False
+    if host.data.get("ssh_paramiko_connect_kwargs"):
+        return True
+    # paramiko accepts more key files, such as one that others can read. It names a missing one.
+    key = ssh.file(host, "ssh_key")
+    return bool(
+        key and key.suffix != ".pub" and (f'Load key "{key}"' in stderr or not key.exists())
+    )
+
+
 def data_for_paramiko(host: Host) -> dict[str, str]:
-    """Return the data with which paramiko accepts no other host key than ssh has just accepted."""
+    """Return the data with which paramiko accepts only known host keys. ssh adds the new ones."""
     if not shutil.which("ssh"):
         (Path.home() / ".ssh").mkdir(mode=0o700, exist_ok=True)
         return {}
@@ -97,14 +105,13 @@ def _start(host: Host) -> tuple[socket.socket, IO[bytes]]:
             start_new_session=words[0] != "ssh",  # with SSH_ASKPASS
         )
         undo.callback(process.stdin.close)
+        control = undo.enter_context(socket.socket(socket.AF_UNIX))
         with gevent.Timeout(seconds, too_late):
-            while not path.exists():  # ssh creates it after the login
+            while control.connect_ex(str(path)):  # ssh listens after the login
                 if process.poll() is not None:
                     stderr.seek(0)
                     raise ConnectionError(stderr.read())
                 gevent.sleep(0.005)
-        control = socket.socket(socket.AF_UNIX)
-        control.connect(str(path))
         undo.pop_all()
         return control, process.stdin
 

@@ -142,6 +142,7 @@ ONLY_SCRIPTS = {
         LOOSE, known="other0", reason="has changed"
     ),
     "a key without its last line end": Setup({"ssh_key": "{keys}/stripped"}),
+    "a missing key": Setup({"ssh_key": "keys/missing"}, reason="No such private key file"),
     "arguments for paramiko": Setup(FOR_PARAMIKO),
     "arguments for paramiko, and a revoked host key": Setup(
         FOR_PARAMIKO, config="RevokedHostKeys {keys}/host.pub", reason="verification failed"
