@@ -17,6 +17,20 @@ from pgha.postgres import session
 from pgha.postgres.requirements import DataNeeds
 
 T = TypeVar("T")
+# A condition for a row of pg_authid, and the options of ALTER ROLE that make it true.
+IS_ORDINARY = "rolinherit AND NOT (rolsuper OR rolcreatedb OR rolcreaterole OR rolbypassrls)"
+ORDINARY = "INHERIT NOSUPERUSER NOCREATEDB NOCREATEROLE NOBYPASSRLS"
+# The same for the role of a service that logs in without a password.
+IS_SERVICE = (
+    f"{IS_ORDINARY} AND NOT rolreplication AND rolcanlogin AND rolpassword IS NULL"
+    " AND rolconnlimit = -1 AND coalesce(rolvaliduntil, 'infinity') = 'infinity'"
+)
+SERVICE = f"{ORDINARY} NOREPLICATION LOGIN PASSWORD NULL CONNECTION LIMIT -1 VALID UNTIL 'infinity'"
+# An adopted server can have applications in the database postgres.
+HAS_APPLICATIONS = (
+    "EXISTS (SELECT FROM pg_class JOIN pg_roles ON pg_roles.oid = relowner"
+    " WHERE NOT rolsuper AND relpersistence <> 't')"
+)
 
 
 class Query(Fact[T]):
@@ -109,7 +123,10 @@ FROM pg_read_file(current_setting('hba_file')) hba"""
 
 
 class Access(TypedDict):
-    """`role`: it exists. Of the function: its body, its SET clauses, and who may call it."""
+    """`role`: it has its attributes and privileges, and the function runs as the superuser.
+
+    The others are of the function: its body, its SET clauses, and who may call it.
+    """
 
     in_recovery: bool
     role: bool
@@ -121,23 +138,25 @@ class Access(TypedDict):
 class PoolerAccess(Query[Access | None]):
     """Return the state of the role and the function that PgBouncer's auth_query uses."""
 
-    query = """
+    query = f"""
+WITH p AS (SELECT * FROM pg_proc WHERE oid = to_regprocedure('pgbouncer.verifier(text)'))
 SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
-    'role', EXISTS (SELECT FROM pg_roles WHERE rolname = 'pgbouncer' AND rolcanlogin),
-    'source', (SELECT prosrc FROM pg_proc WHERE oid = to_regprocedure('pgbouncer.verifier(text)')),
-    'parameters', (SELECT proconfig FROM pg_proc
-                   WHERE oid = to_regprocedure('pgbouncer.verifier(text)')),
+    'role', EXISTS (
+        SELECT FROM pg_authid r, p JOIN pg_namespace n ON n.oid = pronamespace
+        WHERE rolname = 'pgbouncer' AND {IS_SERVICE} AND has_schema_privilege(r.oid, n.oid, 'USAGE')
+        AND prosecdef AND proowner = 'postgres'::regrole AND nspowner = proowner
+        AND (NOT has_database_privilege('public', 'postgres', 'TEMP') OR {HAS_APPLICATIONS})),
+    'source', (SELECT prosrc FROM p),
+    'parameters', (SELECT proconfig FROM p),
     'open_to', (SELECT coalesce(json_agg(coalesce(r.rolname, 'public') ORDER BY 1), '[]')
-                FROM pg_proc p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
-                LEFT JOIN pg_roles r ON r.oid = a.grantee
-                WHERE p.oid = to_regprocedure('pgbouncer.verifier(text)')
-                AND a.grantee <> p.proowner))
-"""
+                FROM p, aclexplode(coalesce(p.proacl, acldefault('f', p.proowner))) a
+                LEFT JOIN pg_roles r ON r.oid = a.grantee WHERE a.grantee <> p.proowner))
+"""  # noqa: S608
 
 
 class MonitoringRoleState(TypedDict):
-    """`exists`: the role can log in, and read all statistics."""
+    """`exists`: the role has its attributes, and can log in and read all statistics."""
 
     in_recovery: bool
     exists: bool
@@ -146,13 +165,14 @@ class MonitoringRoleState(TypedDict):
 class MonitoringRole(Query[MonitoringRoleState | None]):
     """Return whether PostgreSQL has the role for the exporter of its metrics."""
 
-    query = """
+    query = f"""
 SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
-    'exists', EXISTS (SELECT FROM pg_roles WHERE rolname = 'monitoring' AND rolcanlogin
-                      AND pg_has_role(oid, 'pg_monitor', 'member')
-                      AND has_database_privilege(oid, 'postgres', 'CONNECT')))
-"""
+    'exists', EXISTS (SELECT FROM pg_authid WHERE rolname = 'monitoring' AND {IS_SERVICE}
+                      AND pg_has_role(oid, 'pg_monitor', 'USAGE')
+                      AND oid IN (SELECT grantee FROM pg_database, aclexplode(datacl)
+                                  WHERE datname = 'postgres' AND privilege_type = 'CONNECT')))
+"""  # noqa: S608
 
 
 class RoleLimits(Query[list[str] | None]):
@@ -160,10 +180,11 @@ class RoleLimits(Query[list[str] | None]):
 
     These are timeouts, and CONNECT on the database postgres, which hardening guides revoke from
     PUBLIC. A timeout that a role has of its own stays. This reads the server's files, since
-    pg_settings shows the superuser's own values. They also get back what a failover needs.
+    pg_settings shows the superuser's own values. The roles also get back their attributes, and what
+    a failover needs.
     """
 
-    query = """
+    query = f"""
 WITH own AS (SELECT * FROM pg_roles WHERE rolname = ANY (string_to_array(:'roles', ','))),
 shared AS (SELECT * FROM pg_database WHERE datname = 'postgres'),
 setting (role, entry) AS (
@@ -177,20 +198,23 @@ SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
         'idle_session_timeout', 'lock_timeout', 'statement_timeout', 'transaction_timeout')
     AND NOT EXISTS (SELECT FROM setting WHERE role = own.oid AND starts_with(entry, name || '='))
     UNION SELECT format('GRANT CONNECT ON DATABASE postgres TO %I;', rolname)
-    FROM own WHERE NOT rolsuper AND NOT EXISTS (
+    FROM own WHERE rolname <> 'postgres' AND NOT EXISTS (
         SELECT FROM shared, aclexplode(datacl)
         WHERE grantee = own.oid AND privilege_type = 'CONNECT')
     UNION SELECT format('ALTER ROLE %I LOGIN CONNECTION LIMIT -1 VALID UNTIL %L;',
         rolname, 'infinity')
     FROM own WHERE NOT rolcanlogin OR rolconnlimit <> -1 OR rolvaliduntil < 'infinity'
-    UNION SELECT 'ALTER ROLE replicator REPLICATION;'
-    FROM own WHERE rolname = 'replicator' AND NOT rolreplication
+    UNION SELECT format('ALTER ROLE %I {ORDINARY} %s;', rolname,
+        CASE rolname WHEN 'replicator' THEN 'REPLICATION' ELSE 'NOREPLICATION' END)
+    FROM own WHERE rolname <> 'postgres'
+    AND NOT ({IS_ORDINARY} AND rolreplication = (rolname = 'replicator'))
     UNION SELECT format('GRANT EXECUTE ON FUNCTION %s TO rewind_user;', name)
     FROM own, unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) name
-    WHERE rolname = 'rewind_user' AND NOT has_function_privilege(own.oid, name, 'EXECUTE')
+    WHERE rolname = 'rewind_user'
+    AND (rolsuper OR NOT has_function_privilege(own.oid, name, 'EXECUTE'))
 ) AS statements (statement) WHERE NOT pg_is_in_recovery()
-"""
+"""  # noqa: S608
 
     @override
     def command(self, psql: str, port: int, roles: Sequence[str] = ()) -> StringCommand:
@@ -229,6 +253,21 @@ class AlteredParameters(Query[list[str] | None]):
         " WHERE sourcefile LIKE '%/postgresql.auto.conf'"
         f" AND (name, setting) <> ('archive_timeout', '{SUSPENDED_TIMEOUT}')"
     )
+
+
+class FileParameters(Query[dict[str, tuple[str, str]] | None]):
+    """Return for each parameter the file that has the last word, and a hash of its value there.
+
+    Values can be secrets. pg_settings would hide those that the session sets itself.
+    """
+
+    query = f"""
+SELECT coalesce(json_object_agg(name, ARRAY[sourcefile, hash]), '{{}}') FROM (
+    SELECT DISTINCT ON (1) lower(name) AS name, sourcefile,
+        encode(sha256(textsend(setting)), 'hex') AS hash
+    FROM pg_file_settings WHERE (name, setting) <> ('archive_timeout', '{SUSPENDED_TIMEOUT}')
+    ORDER BY 1, seqno DESC) AS last
+"""  # noqa: S608
 
 
 class DatabaseMebibytes(Query[int | None]):

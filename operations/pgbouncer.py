@@ -8,7 +8,7 @@ client, with the SCRAM keys of the client's own login.
 from pyinfra import host
 
 from agents.findings.model import STALE_CHANNEL
-from facts.postgresql import Access, PoolerAccess
+from facts.postgresql import HAS_APPLICATIONS, SERVICE, Access, PoolerAccess
 from operations import Commands, operation, packages, postgresql
 from operations.util import files, services
 from operations.util.files import File
@@ -42,24 +42,25 @@ VERIFIER = (
 # The function runs as the superuser. PostgreSQL searches the caller's temporary schema first unless
 # the path names it, so the role pgbouncer could replace a catalog or a type with its own code.
 SEARCH_PATH = "pg_catalog, pg_temp"
-# A second barrier. An adopted server can have applications in the database postgres, and these may
-# need temporary tables.
+# A second barrier, unless applications may need temporary tables.
 REVOKE_TEMPORARY = (
-    "DO $$BEGIN IF NOT EXISTS (SELECT FROM pg_class JOIN pg_roles ON pg_roles.oid = relowner"
-    " WHERE NOT rolsuper AND relpersistence <> 't')"
+    f"DO $$BEGIN IF NOT {HAS_APPLICATIONS}"
     " THEN REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC; END IF; END$$;"
 )
 ACCESS = (
     "DO 'BEGIN CREATE ROLE pgbouncer; EXCEPTION WHEN duplicate_object THEN END';",
-    "ALTER ROLE pgbouncer LOGIN PASSWORD NULL;",
+    f"ALTER ROLE pgbouncer {SERVICE};",
     "CREATE SCHEMA IF NOT EXISTS pgbouncer;",
+    "ALTER SCHEMA pgbouncer OWNER TO postgres;",
     REVOKE_TEMPORARY,
-    "CREATE OR REPLACE FUNCTION pgbouncer.verifier(role text)"
+    # Unlike CREATE OR REPLACE, this also resets the function's owner and privileges.
+    "BEGIN; DROP FUNCTION IF EXISTS pgbouncer.verifier(text);",
+    "CREATE FUNCTION pgbouncer.verifier(role text)"
     " RETURNS TABLE (rolname text, rolpassword text) LANGUAGE sql STABLE SECURITY DEFINER"
     f" SET search_path = {SEARCH_PATH} AS $${VERIFIER}$$;",
     "REVOKE ALL ON FUNCTION pgbouncer.verifier(text) FROM PUBLIC;",
     "GRANT USAGE ON SCHEMA pgbouncer TO pgbouncer;",
-    "GRANT EXECUTE ON FUNCTION pgbouncer.verifier(text) TO pgbouncer;",
+    "GRANT EXECUTE ON FUNCTION pgbouncer.verifier(text) TO pgbouncer; COMMIT;",
 )
 
 

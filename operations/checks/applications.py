@@ -54,7 +54,7 @@ def transactions(_: Cluster, reports: Reports) -> CheckResult | None:
 
 
 def logins(_: Cluster, reports: Reports) -> CheckResult | None:
-    """No role or database is locked, and no password expires within 14 days.
+    """No role or database is locked, and no password is MD5 or expires within 14 days.
 
     For roles and databases outside the settings, it only warns.
     Do: Allow the login again with the statement in the hint. To lock a role permanently, give it

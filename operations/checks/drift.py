@@ -5,20 +5,34 @@ advanced to its first command. If it has one, the next deploy would change this 
 """
 
 import json
+import re
+from collections.abc import Mapping
 
 from pyinfra import host, inventory
 
-from facts.postgresql import AlteredParameters
+from facts.postgresql import FileParameters
 from operations import preview, run
 from operations.patroni import failover_slots
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
+from pgha.postgres import member_config
+from pgha.text import listed
 
 # The exit status if something differs; pyinfra ends with 1 after an error.
 DRIFT_STATUS = 3
+ALTER_SYSTEM = "/postgresql.auto.conf"
+# Patroni sets these for each member, or for its role.
+OF_A_MEMBER = re.compile(
+    "listen_addresses|primary_conninfo|primary_slot_name|synchronous_standby_names|restore_command"
+    "|recovery_target.*|recovery_min_apply_delay"
+)
+
+Parameters = Mapping[str, tuple[str, str] | None]
+"""By name: the file that sets it, and a hash of its value; None if it may differ on this member."""
 
 _differences: dict[str, list[str]] = {}
 """By host name: the operations that would change it, and what they would not."""
+_parameters: dict[str, Parameters] = {}
 
 
 def collect(node: Node | None) -> None:
@@ -29,17 +43,40 @@ def collect(node: Node | None) -> None:
     differences = preview.pending_operations(host)
     # A drift check only compares, so no operation may run.
     host.op_hash_order.clear()
-    _differences[host.name] = differences + (_altered_parameters(node) if node else [])
+    if node and node.is_postgres and (parameters := read(FileParameters, **node.server)):
+        _parameters[node.name] = comparable(node, parameters)
+    _differences[host.name] = [*dict.fromkeys(differences)]
     if _differences.keys() >= {each.name for each in inventory.get_active_hosts()}:
+        for member in _parameters:
+            _differences[member] += manual_parameters(member, _parameters)
         _print(run.cluster())
 
 
-def _altered_parameters(node: Node) -> list[str]:
-    """Return the parameters that ALTER SYSTEM has set: they win over the settings."""
-    if not node.is_postgres:
-        return []
-    names = read(AlteredParameters, **node.server) or []
-    return [f"ALTER SYSTEM has set {name}" for name in names if name != failover_slots.PARAMETER]
+def comparable(node: Node, parameters: Mapping[str, tuple[str, str]]) -> Parameters:
+    """Return a member's parameters, with None for those that are meant to be its own."""
+    own = [*member_config.parameters(node), *filter(OF_A_MEMBER.fullmatch, parameters)]
+    altered = {name: each for name, each in parameters.items() if each[0].endswith(ALTER_SYSTEM)}
+    return {**parameters, **dict.fromkeys(own), **altered, failover_slots.PARAMETER: None}
+
+
+def manual_parameters(member: str, members: Mapping[str, Parameters]) -> list[str]:
+    """Return what ALTER SYSTEM has set on a member, and what its files set unlike the others."""
+    lines = []
+    for name, setting in sorted(members[member].items()):
+        if setting is None:
+            continue
+        file, value = setting
+        settings = {other: members[other].get(name, ("", "")) for other in sorted(members)}
+        others = [
+            other
+            for other, each in settings.items()
+            if each and each[1] != value and not each[0].endswith(ALTER_SYSTEM)
+        ]
+        if file.endswith(ALTER_SYSTEM):
+            lines.append(f"ALTER SYSTEM has set {name}")
+        elif others:
+            lines.append(f"{name} in {file} is not the same on {listed(others)}")
+    return lines
 
 
 def _print(cluster: Cluster) -> None:

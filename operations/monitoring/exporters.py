@@ -6,7 +6,7 @@ They answer over TLS, and only to clients with a certificate of the cluster's CA
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.postgresql import MonitoringRole
+from facts.postgresql import SERVICE, MonitoringRole
 from operations import Commands, operation, packages, pgbouncer, postgresql
 from operations.util import files, services
 from operations.util.files import File
@@ -21,8 +21,9 @@ QUERIES = f"{DIRECTORY}/postgres-queries.yml"
 HEADER = "# Managed by pgha: the next deploy overwrites manual changes."
 CREATE_ROLE = (
     f"DO 'BEGIN CREATE ROLE {ROLE}; EXCEPTION WHEN duplicate_object THEN END';",
-    f"ALTER ROLE {ROLE} LOGIN PASSWORD NULL;",
-    f"GRANT pg_monitor TO {ROLE};",
+    f"ALTER ROLE {ROLE} {SERVICE};",
+    # A membership that exists would keep its options.
+    f"REVOKE pg_monitor FROM {ROLE}; GRANT pg_monitor TO {ROLE};",
     f"GRANT CONNECT ON DATABASE postgres TO {ROLE};",
 )
 

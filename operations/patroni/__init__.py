@@ -26,6 +26,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     The dynamic configuration comes before the wait: a wrong value may be why a member is down.
     """
     parameters.test(node=node)
+    # Replicas may be down for lack of a privilege. A new cluster has its roles only later.
+    limits.exempt_roles(node=node)
     postgresql.set_system_passwords(node=node, secrets=secrets)
     if node.cluster.other:
         site.install(node=node, secrets=secrets)

@@ -21,7 +21,8 @@ def exempt_roles(node: Node) -> Commands:
     fact, arguments = request(node)
     statements = read(fact, **arguments)
     if statements:
-        yield postgresql.sql(node, statements)
+        # No replica may be able to confirm this before it is done.
+        yield postgresql.sql(node, ["SET synchronous_commit = local;", *statements])
     else:
         host.noop("nothing to change")
 

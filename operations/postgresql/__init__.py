@@ -32,6 +32,10 @@ LOG_NOTHING = (
     "SET pg_stat_statements.track = 'none';",
 )
 SYSTEM_ROLES = ["postgres", "replicator", "rewind_user"]
+CREATE = {
+    "replicator": "CREATE ROLE replicator LOGIN REPLICATION;",
+    "rewind_user": "CREATE ROLE rewind_user LOGIN;",
+}
 # A replica that replays WAL at all is at most a second or two behind.
 REPLAYED_SECONDS = 120.0
 REPLAY_HINT = (
@@ -42,6 +46,8 @@ REPLAY_HINT = (
 @operation("Set PostgreSQL system passwords")
 def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True) -> Commands:
     """Set the passwords of the superuser, replication and rewind roles where they differ.
+
+    A role that was dropped is created again; `limits.exempt_roles` gives it its privileges.
 
     + has_replicas: False if there is no replica yet that could acknowledge the commit
 
@@ -56,7 +62,8 @@ def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True
 
     def outdated(verifiers: Verifiers | None) -> list[str]:
         roles = verifiers["roles"] if verifiers else {}
-        return [name for name in roles if not is_verifier_of(passwords[name], *roles[name])]
+        known = (name for name in roles if is_verifier_of(passwords[name], *roles[name]))
+        return sorted(passwords.keys() - known) if roles else []
 
     stored = read_verifiers()
     if outdated(stored):
@@ -78,7 +85,9 @@ def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True
             f"ALTER ROLE {name_of(name)} PASSWORD '{verifier(passwords[name])}';"
             for name in outdated(stored)
         ]
-        yield sql(node, changes if has_replicas else ["SET synchronous_commit = local;", *changes])
+        dropped = [CREATE[name] for name in CREATE if name not in stored["roles"]]
+        waits = [] if has_replicas and not dropped else ["SET synchronous_commit = local;"]
+        yield sql(node, [*waits, *dropped, *changes])
 
 
 def report_no_answer(node: Node) -> None:

@@ -122,6 +122,8 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         "wal_receiver_timeout": f"{cluster.patroni.ttl}s",
         # A replica notices a lost primary when its kernel has to repeat such a message.
         "wal_receiver_status_interval": "1s",
+        # Otherwise, the query of a client that was killed continues, outside its pool's limit.
+        "client_connection_check_interval": "2s",
         **(LOGICAL_REPLICATION if cluster.has_failover_slots else {}),
         **(sizing.parameters(hardware, settings) if hardware else {}),
         **settings,
