@@ -1,0 +1,3 @@
+host: haproxy
+executing: false
+noop: this changes nothing

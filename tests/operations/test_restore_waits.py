@@ -1,0 +1,23 @@
+"""A restore waits for HAProxy, so that the checks after it need no leniency."""
+
+import pytest
+
+from operations import checks
+from operations.checks.result import NOTHING, Check, CheckResult
+from operations.procedures.restore import finish
+from tests.support import harness
+
+
+@pytest.mark.parametrize("late", finish.PORTS)
+def test_it_waits_until_each_port_leads_to_its_members(monkeypatch, late: str) -> None:
+    answers = ["ok", "failed", "failed"]
+
+    def port(name: str) -> Check:
+        def collect(*_: object) -> object:
+            return (answers.pop(),) if name == late else NOTHING
+
+        return Check(name, "haproxy", "each", collect, lambda _, status: CheckResult(status, ""))
+
+    monkeypatch.setattr(checks, "CHECKS", [port(check.name) for check in checks.CHECKS])
+    harness.run(finish.wait_for_haproxy, {"host": "haproxy"})
+    assert not answers
