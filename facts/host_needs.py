@@ -91,6 +91,8 @@ FROM unnest(ARRAY['.pgpass', '.pg_service.conf', '.postgresql/root.crt',
 WHERE EXISTS (SELECT FROM pg_foreign_server UNION ALL SELECT FROM pg_subscription
               JOIN pg_database d ON d.oid = subdbid AND datname = current_database())
 """  # noqa: S608
+MODULES = f"SELECT name FROM ({OF_SERVER}) AS needs (object, kind, name) WHERE kind = 'module'"  # noqa: S608
+LIBRARIES = f"SELECT DISTINCT probin FROM pg_proc WHERE {IS_DUE} AND probin !~ 'timescaledb'"  # noqa: S608
 
 
 class Lack(NamedTuple):
@@ -107,9 +109,17 @@ class Lack(NamedTuple):
     error: str
 
 
-def _tried(entries: str, database: str) -> str:
-    """Return a script that prints each `Lack`. PostgreSQL does not log an error that is caught."""
+def _tried(entries: str, libraries: str, database: str) -> str:
+    """Return a script that prints each `Lack`, and logs no error.
+
+    + libraries: a query for those of the entries. They are loaded first, since one with hooks for
+      PL/pgSQL, such as plpgsql_check, can crash the server if it is loaded while a block runs.
+    """
     return rf"""
+SET log_min_messages = fatal;
+\set ON_ERROR_STOP off
+SELECT format('LOAD %L', name) FROM ({libraries}) AS libraries (name) \gexec
+\set ON_ERROR_STOP on
 SELECT EXISTS (SELECT FROM pg_language WHERE lanname = 'plpgsql') AS can_try \gset
 \if :can_try
 SET pgha.home = :'home';
@@ -130,8 +140,8 @@ SHOW pgha.lacks;
 class HostLacks(EachDatabase[Lack]):
     """Return what this member lacks. If it could not try everything, one has the kind UNKNOWN."""
 
-    first = "\\getenv home HOME\n" + _tried(OF_SERVER, "''")
-    query = unless_empty(_tried(OF_DATABASE, "current_database()"))
+    first = "\\getenv home HOME\n" + _tried(OF_SERVER, MODULES, "''")
+    query = unless_empty(_tried(OF_DATABASE, LIBRARIES, "current_database()"))
     errors = ""
 
     @override
