@@ -35,7 +35,7 @@ def test_without_such_a_host_the_error_names_those_that_are_down(monkeypatch) ->
 
 
 def test_the_password_for_sudo_is_in_no_command_line(monkeypatch) -> None:
-    monkeypatch.setenv(connection.SUDO_PASSWORD, "s3cret")
+    monkeypatch.setattr(connection, "given_sudo_password", lambda _: "s3cret")
     monkeypatch.setattr(connection, "sudo_password", lambda _: "s3cret")
     monkeypatch.setattr(
         sessions, "_ssh", lambda _, line: ["sh", "-c", 'printf "%s\n" "$0"; cat', line]
@@ -46,6 +46,7 @@ def test_the_password_for_sudo_is_in_no_command_line(monkeypatch) -> None:
 
 
 def test_the_banner_of_a_login_is_no_part_of_the_output(monkeypatch) -> None:
+    monkeypatch.setattr(connection, "given_sudo_password", lambda _: "")
     monkeypatch.setattr(sessions, "_sudo", lambda words, _: shlex.join(words))
     monkeypatch.setattr(sessions, "_ssh", lambda _, line: ["sh", "-c", f"echo Welcome; {line}"])
     program = ["sh", "-c", "echo failed >&2; exit 3"]
