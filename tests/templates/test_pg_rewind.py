@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from agents.common import origin
+from agents.early_failover.postgres import Postgres
 from operations.util import files
 from pgha.procedures.why.events import parse
 from tests.support.local_postgres import Server, needs_postgres, running_server
@@ -17,14 +18,7 @@ pytestmark = needs_postgres
 @pytest.mark.parametrize("commits", [0, 1, 3])
 def test_a_rewind_logs_the_commits_that_it_discards_and_the_primary_writes_afterwards(commits):
     with running_server() as old:
-        new = Server(old.home / "new")
-        new.home.mkdir()
-        shutil.chown(new.home, "postgres")
-        old.sql("ALTER SYSTEM SET wal_log_hints = on; ALTER SYSTEM SET wal_keep_size = '1GB';")
-        old.run("pg_ctl", "restart", "-D", old.data, "-l", old.home / "log")
-        old.run("pg_basebackup", "-D", new.data, "-R", "-N", "-c", "fast")
-        options = f"-c fsync=off -c listen_addresses= -k {new.home}"
-        new.run("pg_ctl", "start", "-D", new.data, "-l", new.home / "log", "-o", options)
+        new, options = replica_of(old)
         try:
             new.sql("SELECT pg_promote(); CHECKPOINT;")
             old.sql("".join(f"CREATE TABLE t{number} ();" for number in range(commits)))
@@ -42,6 +36,35 @@ def test_a_rewind_logs_the_commits_that_it_discards_and_the_primary_writes_after
     events = parse("node1", [f"1.0 pgha-rewind[7]: {logged}"])
     assert [int(event.values[0].split()[0]) for event in events] == ([commits] if commits else [])
     assert commits or logged == "pg_rewind has discarded no commit"
+
+
+def test_a_replica_that_was_promoted_by_hand_reports_the_timeline_of_the_primary_again():
+    with running_server() as primary:
+        stray, options = replica_of(primary)
+        stray.sql("SELECT pg_promote(); CREATE TABLE stray ();")
+        stray.run("pg_ctl", "stop", "-D", stray.data)
+        primary.sql("CREATE TABLE kept ();")
+        rewind(stray, primary)
+        (stray.data / "standby.signal").touch()
+        stray.run("pg_ctl", "start", "-D", stray.data, "-l", stray.home / "log", "-o", options)
+        try:
+            assert stray.sql("SELECT to_regclass('kept'), to_regclass('stray')") == "kept|"
+            assert Postgres(str(stray.bin), stray.data, stray.port).timeline() == 1
+        finally:
+            stray.run("pg_ctl", "stop", "-D", stray.data, "-m", "immediate")
+
+
+def replica_of(old):
+    """Return a running replica, and its options."""
+    new = Server(old.home / "new")
+    new.home.mkdir()
+    shutil.chown(new.home, "postgres")
+    old.sql("ALTER SYSTEM SET wal_log_hints = on; ALTER SYSTEM SET wal_keep_size = '1GB';")
+    old.run("pg_ctl", "restart", "-D", old.data, "-l", old.home / "log")
+    old.run("pg_basebackup", "-D", new.data, "-R", "-N", "-c", "fast")
+    options = f"-c fsync=off -c listen_addresses= -k {new.home}"
+    new.run("pg_ctl", "start", "-D", new.data, "-l", new.home / "log", "-o", options)
+    return new, options
 
 
 def rewind(old, new):
