@@ -8,6 +8,7 @@ import os
 import re
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 from . import files
 
@@ -19,9 +20,15 @@ GOAL = "pgha-catch-up"
 REWINDING = "pgha-rewinding"
 LSN = r"([0-9A-F]+)/([0-9A-F]+)"
 
-Goal = tuple[int, int]
-"""A timeline, and a position on it."""
-NO_WAL: Goal = (0, 0)
+
+class Goal(NamedTuple):
+    """Where a primary was. Version 0.5 has stored no timeline, which is 0 then."""
+
+    timeline: int = 0
+    position: int = 0
+
+    def is_reached(self, timeline: int, position: int) -> bool:
+        return timeline >= self.timeline and position >= self.position
 
 
 def goal(label: str, stored: str) -> Goal | None:
@@ -33,21 +40,21 @@ def goal(label: str, stored: str) -> Goal | None:
     # its source is a primary. That of pg_basebackup can be a candidate, which may lack commits.
     is_from_replica = "BACKUP FROM: standby" in label
     if "LABEL: " not in label or ("LABEL: pg_basebackup" in label and not is_from_replica):
-        return NO_WAL
+        return Goal()
     start = re.search(LSN, label)
-    end = re.match(rf"{LSN} ?(\d*)", stored)  # version 0.5 has stored no timeline
+    end = re.match(rf"{LSN} ?(\d*)", stored)
     if not (start and end):
         return None
     position = lsn(end[1], end[2])
     # The backup may have brought along the goal of other data. In a backup of the primary, that
     # goal lies before the start. A backup of a replica starts at an old checkpoint, though.
     is_own = stored.endswith(label) if is_from_replica else position > lsn(start[1], start[2])
-    return (int(end[3] or 0), position) if is_own else None
+    return Goal(int(end[3] or 0), position) if is_own else None
 
 
 def goal_of(data: Path) -> Goal | None:
     label = _read(data / LABEL)
-    return goal(label, _read(data / GOAL)) if label else NO_WAL
+    return goal(label, _read(data / GOAL)) if label else Goal()
 
 
 def store_goal(data: Path, timeline: int, position: int) -> None:

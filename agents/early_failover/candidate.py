@@ -58,7 +58,7 @@ def _followers(settings: Settings, keys: Keys, timeline: int) -> dict[str, int]:
         if is_silent and (answer := postgres.query(CONFIRMED, address, settings.remote_login)):
             lsn, *files = answer.split("|")
             goal = origin.goal(*(bytes.fromhex(each).decode(errors="replace") for each in files))
-            if goal is not None and timeline >= goal[0] and int(lsn) >= goal[1]:
+            if goal is not None and goal.is_reached(timeline, int(lsn)):
                 followers[name] = int(lsn)
     return followers
 

@@ -194,7 +194,7 @@ class Postgres:
         """Return whether WAL up to this position has all that this member has ever confirmed."""
         goal = origin.goal_of(self.data_dir)
         is_rewinding = os.path.lexists(self.data_dir / origin.REWINDING)
-        return goal is not None and position >= goal and not is_rewinding
+        return goal is not None and goal.is_reached(*position) and not is_rewinding
 
     def timeline(self) -> int:
         """Return the last timeline with WAL on its disk, or 0."""

@@ -13,9 +13,9 @@ OF_A_REPLICA = COPIED.format("standby", "03:00")
 @pytest.mark.parametrize(
     ("label", "stored", "goal"),
     [
-        ("", "1/5000000\n", origin.NO_WAL),
-        (COPIED.format("primary", "03:00"), "1/5000000\n", origin.NO_WAL),
-        (f"{START}BACKUP METHOD: pg_rewind\nBACKUP FROM: standby\n", "1/5000000\n", origin.NO_WAL),
+        ("", "1/5000000\n", (0, 0)),
+        (COPIED.format("primary", "03:00"), "1/5000000\n", (0, 0)),
+        (f"{START}BACKUP METHOD: pg_rewind\nBACKUP FROM: standby\n", "1/5000000\n", (0, 0)),
         (RESTORED, "1/5000000 3\n", (3, 0x105000000)),
         (RESTORED, "1/5000000\n", (0, 0x105000000)),  # of version 0.5
         (RESTORED, "", None),
@@ -35,3 +35,19 @@ def test_a_goal_that_the_service_has_stored_is_known(label, tmp_path):
     (tmp_path / origin.LABEL).write_text(label)
     origin.store_goal(tmp_path, 3, 0x105000000)
     assert origin.goal_of(tmp_path) == (3, 0x105000000)
+
+
+@pytest.mark.parametrize(
+    ("stored", "end", "is_reached"),
+    [
+        ("1/5000000 3", (3, 0x105000000), True),
+        ("1/5000000 3", (2, 0x106000000), False),  # it has replayed abandoned WAL
+        ("1/5000000 3", (4, 0x104000000), False),
+        ("1/5000000", (3, 0x104000000), False),
+        ("1/5000000", (3, 0x105000000), True),
+    ],
+)
+def test_a_member_needs_the_timeline_and_the_position(stored, end, is_reached):
+    goal = origin.goal(RESTORED, stored)
+    assert goal
+    assert goal.is_reached(*end) == is_reached
