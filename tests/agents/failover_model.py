@@ -9,24 +9,31 @@ One commit is enough, since it can be written at any time. The old primary must 
 unless each promoted member has it. So no commit is lost, and there are no two histories with
 acknowledged commits.
 
-It makes one assumption about time. A frozen primary that renews the lock, although another member
-has passed the gate, is stopped by its service before it acknowledges a commit.
+Each fault can happen in each state. Where a step has a condition that real hosts do not have, a
+comment says why. The model makes two assumptions about time:
 
-Verdicts, passages and that stop are decided by the functions of the service itself.
+- A frozen primary that renews the lock, although another member has passed the gate, is stopped by
+  its service before it acknowledges a commit.
+- The position that a primary has published or recorded is more recent than the loss of a member's
+  data, by the time that this member runs again. Patroni publishes it every few seconds.
+
+Verdicts, passages, that stop and the goals of re-created members come from the product itself.
 timeline_model.py has several failovers in a row, and an etcd that goes back to older data.
 """
 
 import json
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from enum import StrEnum
-from functools import cache
+from functools import cache, partial
 from itertools import combinations
 from typing import NamedTuple
 
 from agents.common.keys import CONFIG, LOCK, MEMBERS, PRIMARY, SYNC, Key, Keys
 from agents.early_failover import gate
 from agents.early_failover.gate import Position
+from tests.agents import recreation
+from tests.agents.recreation import Source
 
 
 class Hazard(StrEnum):
@@ -38,7 +45,7 @@ class Hazard(StrEnum):
     DROPPED_VOTER = "the primary removes a replica from /sync that has confirmed a commit"
     LATE_WRITE = "the primary freezes before it writes /sync, and continues without the lock"
     RETURN = "the primary renews a lock that is free, without an election"
-    RECREATION = "a replica is re-created from a backup, and forgets what it has confirmed"
+    RECREATION = "a member is re-created, and forgets what it has confirmed"
 
 
 class Rule(StrEnum):
@@ -61,7 +68,7 @@ class Rule(StrEnum):
 class Replica(NamedTuple):
     has_commit: bool = False
     has_confirmed: bool = False  # the primary can count that at any later time
-    has_forgotten: bool = False
+    goal: int = 0  # the position from which it counts; 0 once it is there
     is_voter: bool = True
     follows_old: bool = True  # by primary_conninfo
     has_crashed: bool = False
@@ -76,6 +83,7 @@ class Old(NamedTuple):
     """The old primary."""
 
     has_commit: bool = False
+    goal: int = 0
     is_running: bool = True
     has_read: bool = False  # its lock and /sync, which it can write once if it is unchanged
     report: int = -1
@@ -97,6 +105,26 @@ class State(NamedTuple):
     @property
     def has_lost_commit(self) -> bool:
         return self.is_acknowledged and not all(each.has_commit for each in self.promoted)
+
+    @property
+    def source(self) -> Source | None:
+        """The member that holds the lock. Patroni creates no replica without one."""
+        if self.lock == "old":
+            # After a crash, it is in recovery again, and may report less WAL than it has.
+            old = self.old
+            return Source(old.has_commit and old.is_running, old.is_running, is_recorded=True)
+        for each in self.replicas:
+            if each.role == "candidate" or (self.lock == "new" and each.is_recorded):
+                return Source(each.has_commit, each.role == "promoted", self.lock == "new")
+        return None
+
+    def without_old_primary(self) -> "State":
+        """Return the state after its stop. Values that cannot matter any more become equal."""
+        replicas = tuple(
+            each._replace(has_confirmed=False, follows_old=False, is_fenced=True)
+            for each in self.replicas
+        )
+        return self._replace(replicas=replicas).with_old(is_running=False, has_read=False)
 
     def with_replica(self, number: int, **changes: object) -> "State":
         changed = self.replicas[number]._replace(**changes)  # type: ignore[arg-type]
@@ -123,7 +151,7 @@ class Model(NamedTuple):
 
     @property
     def is_small(self) -> bool:
-        """Return whether all steps are taken. With five members, that would take minutes."""
+        """Return whether all steps are taken. With more members, there would be too many states."""
         return self.replicas < 3
 
     def quorum(self, state: State) -> int:
@@ -134,6 +162,10 @@ class Model(NamedTuple):
         yield from self.old_primary(state)
         if state.lock != "free":
             yield "the lock expires, or is released", self.with_lock(state, "free")
+        if Hazard.RECREATION in self.hazards and self.is_small:
+            yield from self.recreations(state)
+        # A promoted member takes no step: timeline_model.py has the failovers that follow. One that
+        # has passed is either promoted, or loses the lock and is an ordinary replica again.
         for number, replica in enumerate(state.replicas):
             if replica.role == "passed":
                 changed = state.with_replica(number, role="promoted")
@@ -141,6 +173,34 @@ class Model(NamedTuple):
             elif replica.role != "promoted":
                 yield from self.patroni(state, number)
                 yield from self.service(state, number) if self.rules else ()
+
+    def recreations(self, state: State) -> Steps:
+        """Yield how members get new data, and how they catch up.
+
+        The loss of the old data is part of the same step, since a member without data takes no
+        step. A member that loses its data also loses the lock, and with it its role.
+        """
+        members: list[tuple[str, Replica | Old, Callable[..., State]]] = [
+            (f"replica {number + 1}", replica, partial(state.with_replica, number))
+            for number, replica in enumerate(state.replicas)
+            if not replica.role
+        ]
+        if state.lock != "old" and not state.old.is_running:
+            members.append(("the old primary", state.old, state.with_old))
+        is_written = state.old.has_commit or any(each.has_commit for each in state.replicas)
+        for name, member, changed in members:
+            results = {"gets the commit without confirming it": (is_written, member.goal)}
+            if source := state.source:
+                results["is restored from a backup"] = (False, recreation.restored(source))
+                results["copies the lock's holder"] = (source.position, recreation.copied(source))
+                if member.goal == recreation.UNKNOWN:
+                    results["gets a goal"] = (member.has_commit, recreation.supplied(source))
+            for step, (has_commit, goal) in results.items():
+                is_reached = has_commit >= goal
+                yield (
+                    f"{name} {step}",
+                    changed(has_commit=has_commit, goal=0 if is_reached else goal),
+                )
 
     def with_lock(self, state: State, lock: str) -> State:
         """Return the state with a new revision of the lock."""
@@ -159,11 +219,13 @@ class Model(NamedTuple):
         """Yield its steps. It need not step down: it may not notice that its lock is gone."""
         old, voters = state.old, [each for each in state.replicas if each.is_voter]
         may_report = not old.is_running or Rule.STOP_FIRST not in self.rules
-        if self.rules and state.lock == "candidate" and may_report:
+        if self.rules and state.lock == "candidate" and may_report and self.remembers(old):
             yield "the old primary reports", state.with_old(report=old.has_commit)
+        # If it starts again with the same lock, it might as well not have stopped. With a new one,
+        # it is a candidate in another failover, which timeline_model.py has.
         if not old.is_running:
             return
-        yield "the old primary stops", state.with_old(is_running=False, has_read=False)
+        yield "the old primary stops", state.without_old_primary()
         yield "the old primary writes the commit", state.with_old(has_commit=True)
         confirmed = sum(each.has_confirmed for each in voters)
         if old.has_commit and (confirmed >= self.confirmations or not voters):
@@ -173,12 +235,13 @@ class Model(NamedTuple):
             yield "the old primary records its position", state.with_old(record=old.has_commit)
         if old.has_read and (state.lock == "old" or Hazard.LATE_WRITE in self.hazards):
             yield from self.writes_of_sync(state)
+        # Without a successor, this is the end of an ordinary outage of etcd.
         has_successor = state.promoted or any(each.is_recorded for each in state.replicas)
         may_return = Hazard.RETURN in self.hazards and self.is_small
         if state.lock == "free" and (may_return or not has_successor):
             changed = self.with_lock(state, "old")
             if Rule.STOP_OVERTAKEN in self.rules and must_stop(self.etcd(changed, "old")):
-                changed = changed.with_old(is_running=False, has_read=False)
+                changed = changed.without_old_primary()
             yield "the old primary renews the lock", changed
 
     def writes_of_sync(self, state: State) -> Steps:
@@ -187,6 +250,7 @@ class Model(NamedTuple):
         state = state.with_old(has_read=False, record=-1)
         alone = tuple(each._replace(is_voter=False) for each in state.replicas)
         yield "the old primary removes all voters from /sync", state._replace(replicas=alone)
+        # With no voter to spare, Patroni takes the step above.
         if Hazard.DROPPED_VOTER in self.hazards and self.quorum(state):
             for number in range(self.replicas):
                 changed = state.with_replica(number, is_voter=False)
@@ -195,18 +259,16 @@ class Model(NamedTuple):
     def patroni(self, state: State, number: int) -> Steps:
         replica, name, old = state.replicas[number], f"replica {number + 1}", state.old
         if old.is_running and old.has_commit and replica.follows_old and not replica.is_fenced:
-            yield f"{name} confirms the commit", state.with_replica(
-                number, has_commit=True, has_confirmed=True, has_forgotten=False
-            )  # fmt: skip
-        may_forget = Hazard.RECREATION in self.hazards and self.is_small and not replica.role
-        if may_forget and replica.has_commit and state.lock == "old":
-            changed = state.with_replica(number, has_commit=False, has_forgotten=True)
-            yield f"{name} is re-created", changed
+            goal = replica.goal if replica.goal == recreation.UNKNOWN else 0
+            changed = state.with_replica(number, has_commit=True, has_confirmed=True, goal=goal)
+            yield f"{name} confirms the commit", changed
         # The gate relies on neither of the next two steps. They are left out where they cannot
         # cause a loss.
-        if not self.rules or (state.lock in ("old", "new") and self.is_small):
+        may_follow = not self.rules or (state.lock in ("old", "new") and self.is_small)
+        if may_follow and old.is_running:
             changed = state.with_replica(number, follows_old=state.lock == "old")
             yield f"{name} follows the member that holds the lock, if any", changed
+        # A crash changes nothing on the disk.
         if Hazard.CRASH in self.hazards and Rule.FROM_DISK not in self.rules:
             yield f"{name} crashes", state.with_replica(number, has_crashed=True)
         if state.lock == "free" and not replica.is_dedicated and self.wins_election(state, number):
@@ -237,16 +299,18 @@ class Model(NamedTuple):
             if may_report and self.is_small:
                 changed = state.with_replica(number, follows_old=False, report=position)
                 yield f"{name} has no service, and streams from the candidate", changed
+        if not state.old.is_running:  # a fence only keeps the old primary away
+            return
         lifted = state.with_replica(number, is_fenced=False)
         if state.lock == "old":
             yield f"{name} lets its fence pass the old primary", lifted
         if state.lock == "new" and not (replica.follows_old and Rule.FOLLOW_FIRST in rules):
             yield f"{name} lifts its fence", lifted
-        if Rule.FENCE_PERSISTS not in rules:
+        if Rule.FENCE_PERSISTS not in rules:  # otherwise, a reboot changes nothing
             yield f"{name} reboots", lifted
 
-    def remembers(self, replica: Replica) -> bool:
-        return not replica.has_forgotten or Rule.CATCH_UP_FIRST not in self.rules
+    def remembers(self, member: Replica | Old) -> bool:
+        return member.has_commit >= member.goal or Rule.CATCH_UP_FIRST not in self.rules
 
     def candidate(self, state: State, number: int) -> Steps:
         name, position = f"replica {number + 1}", state.replicas[number].has_commit
@@ -295,7 +359,7 @@ class Model(NamedTuple):
         All other members are lost. They need enough voters, and either all replicas, or the
         position that the old primary has recorded after its last change of /sync.
         """
-        numbers = [n for n, each in enumerate(state.replicas) if not each.has_forgotten]
+        numbers = [n for n, each in enumerate(state.replicas) if each.has_commit >= each.goal]
         for count in range(1, len(numbers) + 1):
             for survivors in combinations(numbers, count):
                 reports = {str(n): int(state.replicas[n].has_commit) for n in survivors}
