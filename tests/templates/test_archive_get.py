@@ -226,3 +226,11 @@ def test_a_replica_gets_no_timeline_that_is_newer_than_the_primarys(archive, lea
     members = [member | leader, member | {"name": "node3", "role": "replica", "timeline": 3}]
     (archive.folder / "curl").write_text(f"echo '{json.dumps({'members': members})}'")
     assert [archive.get(HISTORY), archive.get(HISTORY)] == [1, status]
+
+
+def test_a_history_that_a_promotion_has_found_stays_for_the_replicas(archive: Archive) -> None:
+    fetched = archive.folder / "pg_wal/RECOVERYHISTORY"
+    fetched.parent.mkdir(exist_ok=True)
+    fetched.write_text("2\t0/A000000\tno recovery target specified\n")
+    assert [archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") for _ in range(2)] == [1, 0]
+    assert fetched.with_name(HISTORY).read_text() == fetched.read_text()

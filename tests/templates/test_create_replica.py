@@ -1,80 +1,12 @@
 """pgha-create-replica: restores from the repository, unless that has another database system."""
 
-import json
-import os
-import subprocess
 from pathlib import Path
 
 import pytest
 
 from agents.common import origin
-from operations.util import files
 from tests.support.archive_get import HISTORY, SEGMENT, UNREACHABLE, Archive
-
-RUNNING = "7712443352580702735"
-PATRONI = (
-    "--scope=pgha",
-    "--role=replica",
-    "--connstring=dbname=postgres user=replicator host=10.0.0.11",
-    "--keep_data=True",
-)
-
-
-class Member:
-    """The script with a fake psql and a fake pgbackrest that log their calls."""
-
-    def __init__(self, folder: Path) -> None:
-        self.folder, self.log = folder, folder / "log"
-        self.set_source("0/5000028")
-        self.set_archived(RUNNING)
-        self.fake("curl", '{"ttl": 20}')
-        text = files.render(
-            "pgbackrest/pgha-create-replica.j2",
-            wal_script="",
-            psql=folder / "psql",
-            stanza="pgha",
-            socket_dir=folder,
-            other=None,
-            goal=origin.GOAL,
-            curl="curl",
-            rest_url="https://10.0.0.12:8008",
-        )
-        (folder / "create").write_text(text)
-
-    def fake(self, name: str, output: str, status: int = 0) -> None:
-        program = self.folder / name
-        program.write_text(
-            f"#!/bin/sh\necho \"{name} $*\" >>{self.log}\necho '{output}'\nexit {status}\n"
-        )
-        program.chmod(0o755)
-
-    def set_source(self, position: str, is_in_recovery: bool = False) -> None:
-        """Let psql answer for the member that holds the lock."""
-        (self.folder / "psql").write_text(f"""#!/bin/sh
-echo "psql $*" >>{self.log}
-for argument; do case $argument in
-    IDENTIFY_SYSTEM) echo '{RUNNING}|1|{position}|' ;;
-    'SHOW in_hot_standby') echo {"on" if is_in_recovery else "off"} ;;
-esac; done
-""")
-        (self.folder / "psql").chmod(0o755)
-
-    def set_archived(self, *systems: str) -> None:
-        """Let the repository hold these database systems, from old to new."""
-        databases = [{"id": n, "system-id": int(system)} for n, system in enumerate(systems, 1)]
-        info = [{"backup": [], "db": databases, "name": "pgha"}]
-        self.fake("pgbackrest", json.dumps(info, separators=(",", ":")))
-
-    def create(self) -> subprocess.CompletedProcess[str]:
-        path = f"{self.folder}:{os.environ['PATH']}"
-        return subprocess.run(
-            ["/bin/sh", self.folder / "create", f"--datadir={self.folder}", *PATRONI],
-            env={"PATH": path}, capture_output=True, text=True, timeout=30,
-        )  # fmt: skip
-
-    @property
-    def is_restored(self) -> bool:
-        return "pgbackrest --stanza=pgha --delta --type=standby restore" in self.log.read_text()
+from tests.support.create_replica import RUNNING, Member
 
 
 @pytest.fixture
@@ -112,8 +44,11 @@ def test_a_replica_that_is_created_after_a_failover_finds_the_new_timeline(tmp_p
     assert before.get(HISTORY) == 1
     assert Member(tmp_path).create().returncode == 0
     after = Archive(tmp_path)
-    assert after.get(SEGMENT) == 1, "it tries the primary first, which sends its history"
-    assert [after.get(HISTORY), after.get(HISTORY)] == [1, 0]
+    assert after.get(HISTORY) == 0, "the primary may lack it"
+    after.set_status(1)
+    assert after.get("00000004.history") == 1
+    after.set_status(0)
+    assert after.get(SEGMENT) == 1, "it tries the primary first, which sends its newest history"
 
 
 def test_the_newest_database_system_counts(member: Member) -> None:
