@@ -16,6 +16,7 @@ node, secrets = preflight.check_running("the check of the writes needs a passwor
 if not site_roles.require_sites(node.cluster).own.primary:
     if run.first_of(node.cluster.hosts):
         require_confirmation(node.cluster.general.name, site_roles.promotion_lines(node))
+    site_roles.forget_standbys(node=node)
     site_roles.promote(node=node)
 site_roles.wait_writing(node=node, until_followed=False)
 run.barrier("check the cluster")

@@ -11,6 +11,7 @@ from operations.procedures import site_roles
 node, secrets = preflight.check_running("the check of the writes needs a password")
 site_roles.require_switch(node)
 
+site_roles.forget_standbys(node=node)
 site_roles.request(node=node)
 site_roles.wait_writing(node=node, until_followed=True)
 run.barrier("check the cluster")

@@ -7,18 +7,20 @@ sites do the rest, also if the run is killed.
 import time
 
 from pyinfra import host, state
-from pyinfra.api import StringCommand
+from pyinfra.api import QuoteString, StringCommand
 
+from agents.common.keys import SYNC
 from agents.site_guard.protocol import REQUEST_SECONDS, is_granted
 from facts.sites import PROGRAM, BothSites, Sites
 from operations import Commands, operation, run
+from operations.etcd import auth
 from operations.patroni.site import missing_slots, read_sites
 from operations.postgresql import unlogged
 from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.run_state import once
 from operations.util.screen import say, tell
-from operations.util.wait import Seen, wait_until
+from operations.util.wait import Seen, retry, wait_until
 from pgha import sites
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -63,6 +65,21 @@ def require_switch(node: Node) -> None:
         raise ClusterError(f"cannot change to {name}: {'; '.join(problems)}", CHECK_HINT)
     for line in unlogged.warnings(node, own.leader.name if own.leader else ""):
         tell(line)
+
+
+@operation("Remove the old synchronous standbys from etcd")
+def forget_standbys(node: Node) -> Commands:
+    """Delete Patroni's key `sync` at a site that follows, where it describes no commit.
+
+    The key is from the time when this site wrote. With it, the gate would compare the members with
+    a record that may lack the other site's later timelines, and would refuse them all.
+    """
+    cluster = node.cluster
+    if not (require_sites(cluster).own.follows and run.first_of(cluster.etcd_members)):
+        host.noop("this site does not follow, or another host does this")
+        return
+    key = QuoteString(cluster.key_prefix + SYNC)
+    yield retry(StringCommand(auth.etcdctl(cluster), "del", key), tries=10)
 
 
 @operation("Request the change of site")

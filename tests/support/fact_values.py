@@ -365,7 +365,9 @@ def host_origins(short: Mapping[str, Any], _: Query) -> Origins:
 
 
 def both_sites(state: str, _: Query) -> Sites:
-    """Return a site that node1 leads, and that "follows", or whose request was "granted"."""
+    """Return a site that node1 leads, and that "follows", "writes", or was "granted" a request."""
+    if state == "writes":  # without a primary
+        return Sites(Site({"ttl": 20}, (Member("node1", "replica"),)), Site(), Lag())
     times = {"request": 7, "granted": 7} if state == "granted" else {}
     follower = Site(
         {"standby_cluster": {"host": "far"}, "pgha_site": times},

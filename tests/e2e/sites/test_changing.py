@@ -37,6 +37,22 @@ def test_a_planned_change_loses_no_write(number: int) -> None:
     assert bed.sql(following.leader(), SLOT) == "1"
 
 
+def test_a_site_whose_gate_has_missed_a_timeline_can_write_again() -> None:
+    """Both sites have written by now, so the one that follows has an old record."""
+    writing, following = ready_roles()
+    for node in following.nodes:
+        bed.on(node, "systemctl stop pgha-early-failover")
+    try:
+        writing.run("pgha switchover")
+        ready_roles()
+        with without_loss(PARIS):
+            following.run("pgha site switch")
+            assert roles() == (following, writing)
+    finally:
+        for node in following.nodes:
+            bed.on(node, "systemctl start pgha-early-failover")
+
+
 def test_drivers_find_the_site_that_writes() -> None:
     writing, following = ready_roles()
     drivers.install(bed.on("node1", "cat /etc/pgha/sites.crt"))

@@ -1,0 +1,4 @@
+cluster: {cluster_standby: ../lyon}
+facts:
+  BothSites: writes
+noop: this site does not follow, or another host does this
