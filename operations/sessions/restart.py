@@ -1,5 +1,6 @@
 """`pgha restart` and `pgha reinit`: restart PostgreSQL on one member, or re-create its data."""
 
+import math
 from contextlib import nullcontext
 
 import click
@@ -8,18 +9,21 @@ from facts.patroni import PatroniStatus
 from facts.pgbouncer import Checkpoint
 from operations import pools, preflight, sessions
 from operations.patroni import additions, next_start
-from operations.util.failures import AGAIN, ProgramError
+from operations.util.failures import AGAIN, ProgramError, logged_by
 from operations.util.reading import read
 from operations.util.screen import confirm, step, warn
 from operations.util.wait import within
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.safety import leader, promotable, without_copy
+from pgha.safety import PatroniMember, leader, promotable, without_copy
+from pgha.text import size
 
 RUNNING = ("running", "streaming", "in archive recovery")
 # The replay of WAL can take hours, so after this time, a member that is busy counts as a success.
 START_SECONDS = 60
 BUSY = ("creating replica", "starting")
+# A replica that catches up replays some WAL within this time.
+PROGRESS_SECONDS = 20
 
 
 def restart(cluster: Cluster, name: str) -> None:
@@ -50,7 +54,7 @@ def restart(cluster: Cluster, name: str) -> None:
     # Patroni has only stopped waiting then.
     if not any("postgres is still starting" in line for line in output):
         _require_success(f"could not restart PostgreSQL on {name}", name, status, output)
-    _wait_until_running(cluster, name, name)
+    _wait_until_running(cluster, name)
 
 
 def reinit(cluster: Cluster, name: str) -> None:
@@ -68,7 +72,7 @@ def reinit(cluster: Cluster, name: str) -> None:
     with step(f"re-create {name}"):
         status, output = sessions.output_of(primary, words)
     _require_success(f"could not re-create {name}", name, status, output)
-    _wait_until_running(cluster, name, primary)
+    _wait_until_streaming(cluster, name, primary)
 
 
 def _require_success(problem: str, name: str, status: int, output: list[str]) -> None:
@@ -78,13 +82,12 @@ def _require_success(problem: str, name: str, status: int, output: list[str]) ->
         raise ProgramError(problem, messages, _hint(name), status or 1)
 
 
-def _wait_until_running(cluster: Cluster, name: str, source: str) -> None:
-    """Print the state of a member. patronictl also calls a copy complete that has failed."""
+def _wait_until_running(cluster: Cluster, name: str) -> None:
+    """Print the state of a member after its restart."""
     seen = []
 
     def is_running() -> bool:
-        members = read(PatroniStatus, source, fresh=True, urls={name: cluster.rest_urls[name]})
-        seen.append(members[0].state if members else "unreachable")
+        seen.append(_status(cluster, name, name).state)
         return seen[-1] in RUNNING
 
     with step("wait for PostgreSQL"):
@@ -93,6 +96,37 @@ def _wait_until_running(cluster: Cluster, name: str, source: str) -> None:
     if not (has_started or is_busy):
         raise ClusterError(f"PostgreSQL on {name} has not started", _hint(name))
     click.echo(f"{name} is {seen[-1]}.")
+
+
+def _wait_until_streaming(cluster: Cluster, name: str, source: str) -> None:
+    """Fail unless a new replica streams, or makes progress.
+
+    patronictl also calls a copy complete that has failed. And a replica that can get no further
+    WAL stays in archive recovery.
+    """
+    with step("wait for PostgreSQL"):
+        within(lambda: _status(cluster, name, source).is_healthy, START_SECONDS)
+        first = member = _status(cluster, name, source)
+
+        def has_progress() -> bool:
+            nonlocal member
+            member = _status(cluster, name, source)
+            return member.is_healthy or (member.replayed or 0) > (first.replayed or math.inf)
+
+        has_moved = first.is_healthy or within(has_progress, PROGRESS_SECONDS)
+    # Until its data is consistent, a member reports no position.
+    if member.is_healthy or (member.state in BUSY and not logged_by(name, "patroni")):
+        click.echo(f"{name} is {member.state}.")
+    elif has_moved:
+        lag = f", and is {size(member.lag)} behind" if member.lag else ""
+        click.echo(f"{name} is catching up{lag}.")
+    else:
+        raise ClusterError(f"{name} is {member.state}, and does not catch up", _hint(name))
+
+
+def _status(cluster: Cluster, name: str, source: str) -> PatroniMember:
+    members = read(PatroniStatus, source, fresh=True, urls={name: cluster.rest_urls[name]})
+    return members[0] if members else PatroniMember(name, "replica", "unreachable")
 
 
 def _hint(name: str) -> str:
