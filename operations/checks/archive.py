@@ -144,7 +144,10 @@ def archive_backlog(
         "WAL stays on the primary until it is archived. Never set"
         f' {LIMIT}: it drops WAL. See "WAL is not archived" in docs/backups.md.'
     )
-    return result(", ".join(evidence), problems, hint)
+    faulty = [
+        n for n, each in backlogs.items() if not each or each["is_primary"] or each["bytes"] is None
+    ]
+    return result(", ".join(evidence), problems, hint, faulty)
 
 
 def _backlog_problems(cluster: Cluster, name: str, backlog: ArchiveBacklog) -> list[str]:

@@ -79,6 +79,7 @@ def evaluate(
         f"database {database >> 10} KiB",
         problems,
         hint,
+        unhealthy,
     )
 
 

@@ -71,9 +71,10 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     hint = "Look at `patronictl list` and `journalctl -u patroni` there."
     answers = {name: views.get(url) for name, url in cluster.rest_urls.items()}
     problems = [f"Patroni on {name} does not answer" for name in answers if answers[name] is None]
+    faulty = [name for name in answers if answers[name] is None]
     view = leader_view(cluster, views)
     if view is None:
-        return result("", problems, hint)
+        return result("", problems, hint, faulty)
     members = view["members"]
     leaders = {
         m.name for answer in answers.values() if answer for m in answer["members"] if m.is_leader
@@ -83,6 +84,8 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
     primary = leader(members)
     for member in members:
         problems += _member_problems(member, primary, cluster.verify.max_lag_mib)
+    healthy = [member.name for member in members if member.is_healthy]
+    faulty += [name for name in answers if name not in healthy]
     replicas = [member for member in promotable(members) if not member.is_leader]
     synchronous = [member.name for member in replicas if member.is_synchronous]
     follows = primary is not None and primary.role == "standby_leader"
@@ -108,7 +111,7 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
             "Deploy: this restarts PostgreSQL, one member at a time. If ALTER SYSTEM has set the"
             f" parameter, reset it: {command('drift')} names it."
         )
-    return result(evidence, problems, hint)
+    return result(evidence, problems, hint, faulty)
 
 
 def leader_view(cluster: Cluster, views: Views) -> View | None:

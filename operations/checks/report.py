@@ -107,7 +107,12 @@ def evaluate(cluster: Cluster, check: Check, readings: Mapping[str, Any]) -> lis
     if check.scope == "all":
         results = [check.evaluate(cluster, ordered)]
     else:
-        results = [check.evaluate(cluster, *arguments) for arguments in ordered.values()]
+        results = []
+        for name, arguments in ordered.items():
+            outcome = check.evaluate(cluster, *arguments)
+            if outcome and check.scope == "each":
+                outcome = replace(outcome, faulty=[name])
+            results.append(outcome)
     answers = [outcome for outcome in results if outcome is not None]
     if answers or check.is_optional:
         return answers
@@ -116,13 +121,13 @@ def evaluate(cluster: Cluster, check: Check, readings: Mapping[str, Any]) -> lis
 
 
 def explain(cluster: Cluster, check: Check, outcome: CheckResult) -> CheckResult:
-    """Add the last errors that the hosts of a failed check have logged."""
+    """Add the last errors that the faulty hosts of a failed check have logged."""
     if outcome.status != "failed" or not check.unit:
         return outcome
     evidence, hints = [outcome.evidence], []
     active = run.active_hosts()
     for member in cluster.group(check.group):
-        if member.name in active:
+        if member.name in active and member.name in outcome.faulty:
             error = read(LastError, on=member.name, unit=check.unit, seconds=LOGGED_SECONDS)
             if error:
                 evidence.append(f"last error on {member.name}: {error.problem}")
@@ -198,5 +203,8 @@ def summary(results: Results) -> str:
 
 def document(cluster: str, results: Results) -> str:
     ok = all(outcome.status != "failed" for _, outcome in results)
-    checks = [{"name": name, **vars(outcome)} for name, outcome in results]
+    checks = [
+        {"name": name, "status": each.status, "evidence": each.evidence, "hint": each.hint}
+        for name, each in results
+    ]
     return json.dumps({"cluster": cluster, "ok": ok, "checks": checks}, indent=2)

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from pgha.cluster import Cluster, Node
@@ -17,17 +17,21 @@ class CheckResult:
 
     + evidence: what was found
     + hint: what to do when something is wrong
+    + faulty: the hosts whose logs may explain a failure
     """
 
     status: Status
     evidence: str
     hint: str = ""
+    faulty: Sequence[str] = field(default=(), compare=False)
 
 
-def result(evidence: str, problems: Sequence[str], hint: str) -> CheckResult:
+def result(
+    evidence: str, problems: Sequence[str], hint: str, faulty: Sequence[str] = ()
+) -> CheckResult:
     """Return a failed result that lists the problems; without problems, return the evidence."""
     if problems:
-        return CheckResult("failed", "; ".join(dict.fromkeys(problems)), hint)
+        return CheckResult("failed", "; ".join(dict.fromkeys(problems)), hint, faulty)
     return CheckResult("ok", evidence)
 
 
@@ -46,7 +50,7 @@ class Check:
       its docstring are the check's entry in docs/checks.md
     + is_optional: leave the check out of the report when no host found anything
     + is_advisory: it is about applications, so it only warns at the end of an upgrade or restore
-    + unit: the systemd unit whose last error explains a failure
+    + unit: the systemd unit whose last error on the faulty hosts explains a failure
     + patience: for the scope "first", how many seconds a failure may last before it counts; called
       with the Cluster and what `collect` has returned
     """

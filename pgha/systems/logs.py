@@ -34,6 +34,8 @@ _SESSION = re.compile(
     r"remaining connection slots|connection requires|certificate authentication failed|"
     r".*Connection refused|.*FATAL: +the database system is "
 )
+# A replica that logs this is running, so its earlier errors are past.
+_REFUSED = re.compile(r".*could not connect to the primary server: .*Connection refused")
 # How apt, dpkg, dnf, psql, pgBackRest, HAProxy, Python and systemd begin an error.
 _FIRST = re.compile(
     r"^(E|Err):|\b(ERROR|FATAL|PANIC|ALERT)\b|[Ee]rror:|^dpkg: error|^ ?Problem|Failed at step"
@@ -71,6 +73,8 @@ def last_cause(lines: Iterable[str]) -> Cause:
         if message := _fatal_message(line):
             expects_hint = not _SESSION.match(message)
             fatal = Cause(message, is_fatal=True) if expects_hint else fatal
+            if _REFUSED.match(message):
+                fatal, error = Cause(), Cause(message)
         elif found := _ERROR.search(line):
             error, expects_hint = Cause(found["message"]), False
         elif expects_hint and (found := _HINT.search(line)):

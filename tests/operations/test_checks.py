@@ -805,10 +805,12 @@ def test_a_failed_check_shows_the_last_errors(cluster: Cluster) -> None:
     check = next(check for check in checks.CHECKS if check.name == "patroni")
     facts = {"LastError": Cause("no such directory", "Create it.")}
     here = harness.FakeHost("node1", facts, cluster, harness.Outcome())
-    failed = CheckResult("failed", "node1 is starting", "Look there.")
+    failed = CheckResult("failed", "node1 is starting", "Look there.", ["node1"])
     with harness._fake_pyinfra({"active": ["node1", "node2"]}, cluster, here):
         found = report.explain(cluster, check, failed)
         passed = report.explain(cluster, check, CheckResult("ok", "1 of 1"))
+        other = report.explain(cluster, check, replace(failed, faulty=["node3"]))
+    assert other.evidence == "node1 is starting", "the error of a healthy member is no evidence"
     assert found.evidence == "node1 is starting; last error on node1: no such directory"
     assert found.hint == "Create it. Look there."
     assert passed.evidence == "1 of 1"

@@ -38,6 +38,13 @@ LOGS: dict[str, tuple[list[str], Cause]] = {
         ],
         Cause('could not connect: FATAL:  role "r" does not exist', is_fatal=True),
     ),
+    "an_old_error_before_the_current_one": (
+        [
+            f"{START}FATAL:  could not receive timeline history file from the primary server",
+            f"{START}FATAL:  could not connect to the primary server: Connection refused",
+        ],
+        Cause("could not connect to the primary server: Connection refused"),
+    ),
     "failed_queries": ([f'{START}ERROR:  relation "orders" does not exist'], Cause()),
     "error_of_patroni": (
         ["2026-12-17 20:59:20,001 ERROR: failed to bootstrap from leader 'node1'"],
