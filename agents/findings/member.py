@@ -50,6 +50,12 @@ class Member:
             return {}
 
     @property
+    def is_healthy(self) -> bool:
+        """Whether it streams, or runs as the primary."""
+        is_primary = self.status.get("role") == "primary" and self.status.get("state") == "running"
+        return is_primary or self.status.get("replication_state") == "streaming"
+
+    @property
     def successors(self) -> dict[str, str]:
         """The addresses of the other replicas that stream, by name. One may be the next primary."""
         others = (m for m in self.members if m["name"] not in (self.name, *self.gate["dedicated"]))

@@ -18,6 +18,7 @@ from .member import SECONDS, Member, error_of
 from .model import ARCHIVE, DEPLOY, FOLLOW, RETURN, TAKE_OVER, Unmet
 
 Found = Iterator[Unmet]
+GATE = "/usr/local/bin/pgha-early-failover"
 ETCD = "See docs/etcd.md. A deploy starts a stopped member of etcd."
 NETWORK = f"{DEPLOY} If that lasts, look at the firewalls between the hosts."
 # A promotion copies a segment and begins the next. 1 GiB takes about half a minute to replay.
@@ -105,6 +106,8 @@ def data(member: Member) -> Found:
     elif member.gate["has_gate"] and origin.goal_of(member.data) is None:
         problem = "its data was restored while pgha-early-failover was not running"
         yield Unmet("data", TAKE_OVER, problem)
+    elif member.is_healthy and (error := error_of(GATE, "position", "test")):
+        yield Unmet("data", TAKE_OVER, error, f"If that lasts, run `pgha reinit {member.name}`.")
 
 
 def _is_closed(path: Path) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import Generator, Iterator
 
 import pytest
 
-from tests.e2e.support import deadlines, sampling, states
+from tests.e2e.support import deadlines, positions, sampling, states
 from tests.e2e.support import testbed as bed
 
 
@@ -30,6 +30,12 @@ def pytest_runtest_makereport(
         terminal = item.config.pluginmanager.getplugin("terminalreporter")
         terminal.write_line(f"\n{report.longreprtext}")
     return report
+
+
+@pytest.fixture(autouse=True)
+def true_positions() -> Iterator[None]:
+    yield
+    positions.assert_true()
 
 
 @pytest.fixture(scope="module")

@@ -12,5 +12,6 @@ SERVICE_BACK = 120
 FAILOVER = 120  # patroni_ttl is 20 s; the rest is for a slow machine
 REJOIN = 300
 FAR_REWIND = 900  # pg_rewind on three members, through the slow link between two sites
+POSITIONS = 60  # an idle primary completes its last page of WAL within 15 s
 ARCHIVED = 120
 ALERT = 900  # some rules wait five minutes before their alert fires
