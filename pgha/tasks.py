@@ -5,7 +5,7 @@ is written from it.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Flag, auto
 from shlex import quote
 from typing import Literal
@@ -106,6 +106,7 @@ TASKS = {task.name: task for task in (
     _query("logs"),
     _query("why"),
     _query("top"),
+    _query("positions", uses=("postgres",)),
     _query("live", uses=()),
     _query("psql"),
     _query("patronictl"),
@@ -193,12 +194,16 @@ TASKS = {task.name: task for task in (
          backup="waits"),
 )}  # fmt: skip
 RENEWAL = TASKS["rotate certificates"]
+# etcd does not depend on the version of PostgreSQL, and may need a repair beside the old replica.
+ETCD_REPAIR = replace(TASKS["deploy"], runs_in=TASKS["deploy"].runs_in | WAY_BACK)
 
 
 def of_script(script: str, data: Mapping[str, str]) -> Task:
     """Return the task of a script with these options. One without a row needs everything."""
     if script == "deploy.py" and data.get("phases") == "certificates":
         return RENEWAL
+    if script == "deploy.py" and data.get("phases") == "etcd":
+        return ETCD_REPAIR
     rows = [t for t in TASKS.values() if t.script == script and t.when in ("", *data)]
     return rows[-1] if rows else Task(script, script)
 

@@ -43,6 +43,12 @@ def consequences(node: Node, candidate: str | None) -> list[str]:
         for member in members
         if (member.replayed or 0) > (new.replayed or 0) and member.timeline == new.timeline
     ]
+    lines += [
+        f"{member.name} is on timeline {member.timeline}, and may have commits that"
+        f" {new.name} lacks. `pgha positions` compares them."
+        for member in members
+        if member.replayed is not None and member.timeline != new.timeline
+    ]
     if down:
         lines.append(f"Commits that are only on {' or '.join(down)} will be lost permanently.")
         lines.append("If a lost host returns, copy its data directory before Patroni rewinds it.")

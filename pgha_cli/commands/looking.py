@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 import click
 
 from operations import sessions
+from operations.sessions.positions import compare
 from operations.sessions.top import show_queries, show_sessions
 from operations.sessions.why import explain
 from operations.util import manual, manual_search
@@ -107,6 +108,16 @@ def why(words: Sequence[str]) -> None:
     time = parse_time(" ".join(words), datetime.now(UTC)) if words else None
     cluster = enter("why")
     explain(cluster, time)
+
+
+@command(HEADING)
+def positions() -> None:
+    """Compare the WAL of all members, and name the right primary.
+
+    It reads their disks, so it needs neither etcd nor a running PostgreSQL. It fails if two members
+    each have WAL that the other lacks.
+    """
+    compare(enter("positions"))
 
 
 @command(HEADING)

@@ -1,6 +1,5 @@
 """The steps of docs/etcd.md for a lost quorum, as printed, while a client writes."""
 
-import re
 import threading
 import time
 from collections.abc import Iterator
@@ -14,17 +13,12 @@ import pytest
 from chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.checks import broken, verify
-from tests.e2e.support.documentation import adapted, printed
+from tests.e2e.support.checks import verify
+from tests.e2e.support.etcd_page import create_etcd, recorded_timeline, right_primary, run_on
 from tests.e2e.support.restores import replace_hosts
 from tests.e2e.support.upgrading import pgha
 
 pytestmark = pytest.mark.long
-
-
-def run_on(host: str, text: str) -> str:
-    """Run the page's first commands that contain a text."""
-    return bed.on(host, f"set -e\n{adapted(printed('etcd', text))}")
 
 
 def write(acknowledged: list[int], stopped: threading.Event) -> None:
@@ -80,28 +74,12 @@ def assert_repaired(acknowledged: list[int]) -> None:
     assert code == 0, checks
 
 
-def right_primary(members: list[str]) -> tuple[str, int]:
-    """Return the member that the page says to choose, and its timeline."""
-    ranks = {}
-    for node in members:
-        line = run_on(node, "pgha-early-failover position")
-        timeline, position = map(int, re.findall(r"(?:timeline|position) (\d+)", line))
-        ranks[node] = timeline, "running as the primary" in line, position
-    chosen = max(ranks, key=ranks.__getitem__)
-    return chosen, ranks[chosen][0]
-
-
-def recorded_timeline(survivor: str) -> int:
-    """Form a cluster of one member, which Patroni cannot reach."""
-    return int(re.findall(r'"timeline": (\d+)', run_on(survivor, "ETCD_FORCE_NEW_CLUSTER"))[0])
-
-
 def test_the_only_member_with_data_forms_a_new_cluster(acknowledged: list[int]) -> None:
     primary = bed.primary()
     survivor = next(node for node in bed.NODES if node != primary)
     lose_etcd_data([node for node in bed.NODES if node != survivor])
     assert run_on(survivor, "sudo ls") == "member"
-    assert right_primary(bed.NODES) == (primary, recorded_timeline(survivor))
+    assert right_primary() == (primary, recorded_timeline(survivor))
     (member,) = run_on(survivor, "sudo systemctl restart etcd").splitlines()
     assert survivor in member
     bed.deploy()
@@ -136,7 +114,7 @@ def test_the_data_of_a_member_that_has_missed_a_switchover_is_not_used(
     acknowledged: list[int], follows: bool
 ) -> None:
     old, new = miss_a_switchover(acknowledged, follows)
-    chosen, timeline = right_primary(bed.NODES)
+    chosen, timeline = right_primary()
     assert (chosen, recorded_timeline(old) < timeline) == (new, True)
     steps.RECONNECT(bed.TARGET, [old])
     create_etcd(chosen, bed.NODES)
@@ -157,22 +135,11 @@ def test_if_old_data_is_used_anyway_the_gate_lets_a_person_decide(acknowledged: 
         deadlines.REJOIN,
     )
     steps.RECONNECT(bed.TARGET, [old])
-    chosen, _ = right_primary(bed.NODES)
+    chosen, _ = right_primary()
     bed.wait_until("a free lock", lambda: "Leader" not in pgha("patronictl", "list"))
     pgha("failover", chosen, "--confirm", "pgha")
     bed.deploy()
     assert_repaired(acknowledged)
-
-
-def create_etcd(chosen: str, members: list[str], *options: str) -> None:
-    """Begin with an empty etcd. Without the archive, a member has only what it has received."""
-    with broken("pgbackrest", "systemctl stop ssh", "systemctl start ssh"):
-        for node in sorted(members, key=chosen.__eq__):
-            run_on(node, "service.d/pgha.conf")
-    bed.deploy("--data", "phases=etcd", *options)
-    run_on(chosen, "sudo systemctl start patroni")
-    bed.wait_until("the promotion", lambda: bed.primary() == chosen, deadlines.FAILOVER)
-    bed.deploy(*options)
 
 
 def restart_database_hosts() -> None:
@@ -199,7 +166,7 @@ def test_without_any_etcd_data_the_last_primary_continues(
     wait_for_a_write(acknowledged)
     if loses_power:
         restart_database_hosts()
-    create_etcd(right_primary(bed.NODES)[0], bed.NODES)
+    create_etcd(right_primary()[0], bed.NODES)
     assert_repaired(acknowledged)
     assert bed.primary() == "node1"
 
@@ -209,7 +176,7 @@ def test_without_any_etcd_data_a_replica_replaces_a_lost_primary(acknowledged: l
     replicas = [node for node in bed.NODES if node != lost]
     lose_etcd_data(bed.NODES)
     bed.docker("kill", bed.container(lost))
-    create_etcd(right_primary(replicas)[0], replicas, "--exclude", lost)
+    create_etcd(right_primary()[0], replicas, "--exclude", lost)
     wait_for_a_write(acknowledged)
     bed.deploy(*replace_hosts(lost))
     assert_repaired(acknowledged)

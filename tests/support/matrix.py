@@ -99,6 +99,7 @@ USES = {
     "drift": Use("drift", changes=False, code=3),
     "logs": Use("logs @fake/node3"),
     "why": Use("why"),
+    "positions": Use("positions"),
     "top": Use("top @fake/node3 --queries"),
     "live": Use("live", changes=False, code=1),
     "psql": Use("psql -c SELECT"),

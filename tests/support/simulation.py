@@ -408,6 +408,9 @@ class Simulation:
             status = 1
         elif "sudo -n true" in command:
             status = 77 * bool(self.sudo_password)
+        elif "pgha-early-failover position" in command:
+            output = f"upgrade \n{host}: timeline 1, position 9 (0/9)\nversion 18\nsystem 7"
+            return ["echo", output]
         else:
             self.note(host, command)
             if "patronictl restart" in command:

@@ -92,8 +92,8 @@ UNSAFE = {
 # The other tasks, and why they need no step.
 ELSEWHERE = {
     "They open no session": {
-        "logs", "why", "live", "patronictl", "pgbackrest", "password", "client-certificate",
-        "export-monitoring", "reconnect",
+        "logs", "why", "positions", "live", "patronictl", "pgbackrest", "password",
+        "client-certificate", "export-monitoring", "reconnect",
     },
     "tests/e2e/test_copies.py shows that even a superuser reaches nothing": {"psql --at", "try"},
     "tests/templates/test_restore_script.py runs its script against the tripwires": {"clone"},
