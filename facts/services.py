@@ -7,7 +7,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.systems.logs import Cause, last_cause
+from pgha.systems.logs import PROMOTED, Cause, last_cause
 
 LOG_SECONDS = 15
 
@@ -26,7 +26,7 @@ class LastError(Fact[Cause]):
         return StringCommand(
             "journalctl --no-pager -o cat --since", QuoteString(f"-{seconds}s"), "-u",
             QuoteString(unit), "2>/dev/null | grep -avF 'FATAL:  the database system is '"
-            " | grep -aE 'PANIC|FATAL|CRITICAL|ERROR|HINT|\"level\":\"(fatal|panic)\"'"
+            f" | grep -aE 'PANIC|FATAL|CRITICAL|ERROR|HINT|{PROMOTED}|\"level\":\"(fatal|panic)\"'"
             " | tail -n 2000 || true",
         )  # fmt: skip
 

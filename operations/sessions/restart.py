@@ -1,22 +1,22 @@
 """`pgha restart` and `pgha reinit`: restart PostgreSQL on one member, or re-create its data."""
 
-import math
 from contextlib import nullcontext
 
 import click
 
 from facts.patroni import PatroniStatus
 from facts.pgbouncer import Checkpoint
+from facts.services import LastError
 from operations import pools, preflight, sessions
 from operations.patroni import additions, next_start
-from operations.util.failures import AGAIN, ProgramError, logged_by
-from operations.util.reading import read
+from operations.util.failures import AGAIN, ProgramError
+from operations.util.reading import read, read_if_up
 from operations.util.screen import confirm, step, warn
 from operations.util.wait import within
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.safety import PatroniMember, leader, promotable, without_copy
-from pgha.text import size
+from pgha.systems.logs import Cause
 
 RUNNING = ("running", "streaming", "in archive recovery")
 # The replay of WAL can take hours, so after this time, a member that is busy counts as a success.
@@ -101,27 +101,31 @@ def _wait_until_running(cluster: Cluster, name: str) -> None:
 def _wait_until_streaming(cluster: Cluster, name: str, source: str) -> None:
     """Fail unless a new replica streams, or makes progress.
 
-    patronictl also calls a copy complete that has failed. And a replica that can get no further
-    WAL stays in archive recovery.
+    patronictl also calls a copy complete that has failed. And a replica that cannot stream stays in
+    archive recovery, where it may even get new WAL.
     """
+
+    def last_error(seconds: int) -> Cause:
+        return read_if_up(LastError, name, fresh=True, unit="patroni", seconds=seconds) or Cause()
+
+    def is_streaming() -> bool:
+        # Patroni also reports this state for a moment during each attempt that fails.
+        return _status(cluster, name, source).is_healthy and not last_error(2).is_fatal
+
+    def has_progress() -> bool:
+        return (_status(cluster, name, source).replayed or 0) > (member.replayed or 0)
+
     with step("wait for PostgreSQL"):
-        within(lambda: _status(cluster, name, source).is_healthy, START_SECONDS)
-        first = member = _status(cluster, name, source)
-
-        def has_progress() -> bool:
-            nonlocal member
-            member = _status(cluster, name, source)
-            return member.is_healthy or (member.replayed or 0) > (first.replayed or math.inf)
-
-        has_moved = first.is_healthy or within(has_progress, PROGRESS_SECONDS)
-    # Until its data is consistent, a member reports no position.
-    if member.is_healthy or (member.state in BUSY and not logged_by(name, "patroni")):
+        has_streamed = within(is_streaming, START_SECONDS)
+        member = _status(cluster, name, source)
+        # Until its data is consistent, a member reports no position.
+        is_working = has_streamed or member.state in BUSY or within(has_progress, PROGRESS_SECONDS)
+    if has_streamed:
         click.echo(f"{name} is {member.state}.")
-    elif has_moved:
-        lag = f", and is {size(member.lag)} behind" if member.lag else ""
-        click.echo(f"{name} is catching up{lag}.")
+    elif is_working and not last_error(PROGRESS_SECONDS):
+        click.echo(f"{name} is {member.state}, and catching up. `pgha status` shows its lag.")
     else:
-        raise ClusterError(f"{name} is {member.state}, and does not catch up", _hint(name))
+        raise ClusterError(f"{name} neither streams nor catches up", _hint(name))
 
 
 def _status(cluster: Cluster, name: str, source: str) -> PatroniMember:

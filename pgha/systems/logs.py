@@ -36,6 +36,7 @@ _SESSION = re.compile(
 )
 # A replica that logs this is running, so its earlier errors are past.
 _REFUSED = re.compile(r".*could not connect to the primary server: .*Connection refused")
+PROMOTED = "selected new timeline ID"
 # How apt, dpkg, dnf, psql, pgBackRest, HAProxy, Python and systemd begin an error.
 _FIRST = re.compile(
     r"^(E|Err):|\b(ERROR|FATAL|PANIC|ALERT)\b|[Ee]rror:|^dpkg: error|^ ?Problem|Failed at step"
@@ -75,6 +76,8 @@ def last_cause(lines: Iterable[str]) -> Cause:
             fatal = Cause(message, is_fatal=True) if expects_hint else fatal
             if _REFUSED.match(message):
                 fatal, error = Cause(), Cause(message)
+        elif PROMOTED in line and _REFUSED.match(error.problem):
+            error = Cause()
         elif found := _ERROR.search(line):
             error, expects_hint = Cause(found["message"]), False
         elif expects_hint and (found := _HINT.search(line)):

@@ -72,20 +72,14 @@ def test_a_replica_is_re_created_although_the_primary_lacks_a_history():
 
 
 def test_a_replica_that_cannot_stream_fails_its_reinit_with_the_reason():
-    primary, (replica, healthy) = needs.roles()
-    # The repository lacks the newest history, and the primary cannot send it.
-    history = bed.on(primary, f"ls {WAL}/*.history | tail -n 1")
-    get = "/usr/local/bin/pgha-archive-get"
-    no_history = f"sed -i.good '1a case $1 in *.history) exit 1; esac' {get}"
-    with (
-        broken(primary, f"mv {history} /tmp/history", f"mv /tmp/history {history}"),
-        broken(replica, no_history, f"mv {get}.good {get}"),
-    ):
+    _, (replica, healthy) = needs.roles()
+    library = "/usr/lib/postgresql/*/lib/libpqwalreceiver.so"
+    with broken(replica, f"chmod o-r {library}", f"chmod o+r {library}"):
         output = pgha("reinit", replica, "-y", status=1)
         evidence = " ".join(pgha("check", status=1).split())
-    assert "does not catch up" in output
-    assert "could not receive timeline history file" in output
-    assert f"last error on {replica}: could not receive timeline history" in evidence
+    assert "neither streams nor catches up" in output
+    assert "libpqwalreceiver" in output
+    assert f"last error on {replica}: could not load library" in evidence
     assert f"last error on {healthy}" not in evidence
     assert f"{replica} is streaming." in pgha("reinit", replica, "-y")
 

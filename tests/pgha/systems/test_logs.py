@@ -45,6 +45,13 @@ LOGS: dict[str, tuple[list[str], Cause]] = {
         ],
         Cause("could not connect to the primary server: Connection refused"),
     ),
+    "a_replica_that_was_promoted": (
+        [
+            f"{START}FATAL:  could not connect to the primary server: Connection refused",
+            f"{START}LOG:  selected new timeline ID: 2",
+        ],
+        Cause(),
+    ),
     "failed_queries": ([f'{START}ERROR:  relation "orders" does not exist'], Cause()),
     "error_of_patroni": (
         ["2026-12-17 20:59:20,001 ERROR: failed to bootstrap from leader 'node1'"],
