@@ -4,7 +4,7 @@ run HANGS FAILOVER   the service
 pre-promote          succeed when this member may be promoted
 pre-promote test     print "ready" if that could work without the service
 position             print where this member's WAL ends; that needs neither etcd nor PostgreSQL
-position test        fail if that differs from what PostgreSQL and the primary have
+position test        print how that differs from what PostgreSQL and the primary have
 
 HANGS is "replace" for a member that hangs, or only "report". FAILOVER is "early", or "late" to wait
 for the TTL of the leader lock.
@@ -28,6 +28,6 @@ if __name__ == "__main__":
         case ["position"]:
             sys.exit(position.main(settings.load()))
         case ["position", "test"]:
-            sys.exit(position.defect(settings.load()) or 0)
+            print(position.defect(settings.load()))
         case _:
             sys.exit(__doc__)

@@ -80,12 +80,7 @@ class Member:
 
 def error_of(*command: str, success: int = 0) -> str:
     """Run a program, and return why it has failed, or ""."""
-    # This also ends the children of the program, such as ssh, and even if this process ends first.
-    limit = ("timeout", "--signal=KILL", str(2 * SECONDS))
-    done = subprocess.run(
-        [*limit, *command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, text=True, errors="replace", cwd="/",
-    )  # fmt: skip
+    done = _run(command)
     if done.returncode == -signal.SIGKILL:
         return "it does not end"
     if done.stdout.startswith("timeout: "):  # it could not start the program
@@ -93,6 +88,23 @@ def error_of(*command: str, success: int = 0) -> str:
     # The time in a line would make each test a new series for Prometheus.
     message = re.sub(r"^.*?\b[A-Z]{3,}: +", "", done.stdout.strip().partition("\n")[0])[:250]
     return "" if done.returncode == success else message or f"exit status {done.returncode}"
+
+
+def output_of(*command: str) -> str:
+    """Run a program, and return what it has printed. Raises RuntimeError if it fails."""
+    done = _run(command)
+    if done.returncode:
+        raise RuntimeError(f"{command[0]} has ended with status {done.returncode}")
+    return done.stdout.strip()
+
+
+def _run(command: tuple[str, ...]) -> "subprocess.CompletedProcess[str]":
+    # This also ends the children of the program, such as ssh, and even if this process ends first.
+    limit = ("timeout", "--signal=KILL", str(2 * SECONDS))
+    return subprocess.run(
+        [*limit, *command], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT, text=True, errors="replace", cwd="/",
+    )  # fmt: skip
 
 
 @lru_cache(maxsize=1)

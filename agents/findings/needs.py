@@ -14,7 +14,7 @@ from pathlib import Path
 from ..common import origin, patroni
 from ..common.keys import integer
 from . import postgres, trial
-from .member import SECONDS, Member, error_of
+from .member import SECONDS, Member, error_of, output_of
 from .model import ARCHIVE, DEPLOY, FOLLOW, RETURN, TAKE_OVER, Unmet
 
 Found = Iterator[Unmet]
@@ -106,8 +106,9 @@ def data(member: Member) -> Found:
     elif member.gate["has_gate"] and origin.goal_of(member.data) is None:
         problem = "its data was restored while pgha-early-failover was not running"
         yield Unmet("data", TAKE_OVER, problem)
-    elif member.is_healthy and (error := error_of(GATE, "position", "test")):
-        yield Unmet("data", TAKE_OVER, error, f"If that lasts, run `pgha reinit {member.name}`.")
+    elif member.is_healthy and (defect := output_of(GATE, "position", "test")):
+        repair = f"If that lasts, run `pgha reinit {member.name}` while it is a replica."
+        yield Unmet("data", TAKE_OVER, defect, repair)
 
 
 def _is_closed(path: Path) -> bool:

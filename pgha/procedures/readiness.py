@@ -12,6 +12,7 @@ Needs = Mapping[str, Sequence[Unmet]]
 """By member."""
 
 SHOWN = 4
+DATA = "data"  # the need of a member that the gate does not count
 UNTESTED = "untested"  # in the place of a stage: there is no result
 NOT_RUN = Unmet("readiness", UNTESTED, "the test did not run there")
 EFFECTS = {
@@ -45,8 +46,12 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
     def can(name: str, *stages: str) -> bool:
         return all(each.stage not in stages for each in needs.get(name, ()))
 
-    candidates = [name for name in healthy if name != primary.name and can(name, TAKE_OVER)]
+    replicas = [name for name in healthy if name != primary.name]
+    candidates = [name for name in replicas if can(name, TAKE_OVER)]
     followers = [name for name in healthy if can(name, *_replica_stages(name, primary.name))]
+    uncounted = [name for name in replicas if DATA in (each.need for each in needs.get(name, ()))]
+    if len(uncounted) >= blocking_replicas(len(members)):
+        candidates = []
     problems, hint = describe(needs)
     if healthy == [primary.name]:
         problems.append(f"no replica can confirm the commits of {primary.name}")
@@ -60,6 +65,11 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
     if problems:
         return Verdict("warning", f"at risk, {takes_over}", problems, hint or DEPLOY)
     return Verdict("ok", f"ready, {takes_over}")
+
+
+def blocking_replicas(members: int) -> int:
+    """Return how many replicas confirm a commit. The gate refuses all if so many do not count."""
+    return max((members - 1) // 2, 1)
 
 
 def _replica_stages(name: str, old_primary: str) -> tuple[str, ...]:

@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from agents.findings.model import ARCHIVE, FOLLOW, RETURN, TAKE_OVER
 from pgha.cluster import Cluster
+from pgha.procedures.readiness import DATA, blocking_replicas
 
 
 class Queries(NamedTuple):
@@ -31,7 +32,9 @@ def of(cluster: Cluster) -> Queries:
     leader = f"(patroni_primary{{{here}}} == 1 or patroni_standby_leader{{{here}}} == 1)"
     others = f"(patroni_postgres_streaming{{{here}}} unless on (cluster, host) {leader})"
     streaming = f"({others} == 1)"
-    candidates = without(streaming, TAKE_OVER)
+    uncounted = _count(f'{streaming} and on (cluster, host) pgha_failover_need{{need="{DATA}"}}')
+    is_blocked = f"({uncounted} >= {blocking_replicas(len(names))})"
+    candidates = f"({without(streaming, TAKE_OVER)} unless on (cluster) {is_blocked})"
     followers = f"({without(streaming, FOLLOW)} or {without(leader, FOLLOW, RETURN)})"
     # A candidate can archive, and another member can follow one.
     works = f"{_count(without(candidates, ARCHIVE))} and {_count(followers)}"

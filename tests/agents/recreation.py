@@ -53,8 +53,11 @@ def supplied(source: Source) -> int:
     published = {"role": role, "timeline": 1, "xlog_location": FIRST + source.position}
     keys = {LOCK: Key("source", 2), f"{MEMBERS}source": Key(json.dumps(published), 4)}
     keys[PRIMARY] = Key(json.dumps({"name": "source"}), 3 if source.is_recorded else 1)
-    return _in_the_model(gate.primary_position(Keys(keys)))
+    position = gate.primary_position(Keys(keys))
+    return _in_the_model(position and origin.Goal(*position))
 
 
-def _in_the_model(goal: tuple[int, int] | None) -> int:
-    return UNKNOWN if goal is None else max(goal[1] - FIRST, 0)
+def _in_the_model(goal: origin.Goal | None) -> int:
+    """Return the first position that reaches a goal."""
+    reaching = (each for each in (0, 1) if goal is not None and goal.is_reached(1, FIRST + each))
+    return next(reaching, UNKNOWN)

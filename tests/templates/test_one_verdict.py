@@ -40,8 +40,9 @@ def case(seed):
         series |= {f"patroni_{key}{labels}}}": int(value) for key, value in gauges.items()}
         needs[name] = [NOT_RUN]
         if random.random() < 0.85:
-            needs[name] = [model.Unmet("", s, "") for s in model.STAGES if random.random() < chance]
-            lines = re.findall(r"\n(pgha_failover_ready.*) (.)", readiness.metrics(needs[name]))
+            stages = [stage for stage in model.STAGES if random.random() < chance]
+            needs[name] = [model.Unmet(random.choice(["data", "a", "b"]), s, "") for s in stages]
+            lines = re.findall(r"\n(pgha_failover_\w+{.*) (.)", readiness.metrics(needs[name]))
             series |= {key.replace("{", labels): int(value) for key, value in lines}
     result = verdict(members, needs)
     assert result

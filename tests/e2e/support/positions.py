@@ -14,16 +14,14 @@ from tests.e2e.support import testbed as bed
 HAS_GATE = f"systemctl -q is-active {UNIT} && {PROGRAM} 2>&1 | grep -q ^position"
 PSQL = "PGOPTIONS='-c search_path=pg_catalog' PGCONNECT_TIMEOUT=5 psql -XAtq -f -"
 SERVER = """
-SELECT CASE WHEN pg_is_in_recovery()
-THEN json_build_object(
-    'streams', EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')
-)
-ELSE json_build_object(
-    'timeline', left(pg_walfile_name(pg_current_wal_lsn() + 1), 8),
-    'flushed', pg_current_wal_flush_lsn() - '0/0',
+SELECT json_build_object(
+    'timeline', CASE WHEN pg_is_in_recovery()
+        THEN (SELECT to_hex(received_tli) FROM pg_stat_wal_receiver WHERE status = 'streaming')
+        ELSE left(pg_walfile_name(pg_current_wal_lsn() + 1), 8) END,
+    'flushed', CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() - '0/0' END,
     'confirmed', (SELECT json_object_agg(host(client_addr), flush_lsn - '0/0')
         FROM pg_stat_replication WHERE state = 'streaming' AND usename = 'replicator')
-) END
+)
 """
 # This runs with the modules that the host has, in place of their main program.
 WITH_MODULES = f"""sh -c "$(sed 's/-m agents.early_failover/-/' {PROGRAM})" """
@@ -59,17 +57,19 @@ def _on_each(nodes, command, stdin):
 
 
 def _expected():
-    """Return the timeline and the least position of each member; {} unless all are healthy."""
+    """Return the timeline and the least position of each primary, and of those that stream."""
     servers = _on_each(bed.NODES, f"cd / && {HAS_GATE} && {PSQL}", SERVER)
-    if not all(server and server.get("streams", True) for server in servers.values()):
+    if not all(servers.values()):
         return {}
     names = {bed.HOSTS[node].address: node for node in bed.NODES}
     expected: dict[str, tuple[int, int]] = {}
     for node, server in servers.items():
-        if "timeline" in server:
+        if server["timeline"]:
             ends = {bed.HOSTS[node].address: server["flushed"], **(server["confirmed"] or {})}
             timeline = int(server["timeline"], 16)
-            expected |= {names[at]: (timeline, end) for at, end in ends.items() if at in names}
+            expected |= {
+                names[at]: (timeline, end) for at, end in ends.items() if at in names and end
+            }
     return expected
 
 

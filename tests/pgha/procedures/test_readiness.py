@@ -23,6 +23,7 @@ def needs(**stages):
     [
         (needs(), "ok", "ready, b or c would take over"),
         (needs(b=TAKE_OVER), "warning", "at risk, c would take over"),
+        ({"b": [Unmet("data", TAKE_OVER, "a reason")]}, "failed", "no member could take over"),
         (needs(a=RETURN, b=RETURN, c=RETURN), "warning", "at risk, b or c would take over"),
         (needs(b=TAKE_OVER, c=TAKE_OVER), "failed", "no member could take over"),
         (needs(a=RETURN, b=FOLLOW, c=FOLLOW), "failed", "without a replica"),
