@@ -319,7 +319,13 @@ def plan_failover(members: Sequence[PatroniMember], candidate: str | None) -> Pa
             f"cannot fail over: PostgreSQL does not run on {candidate or 'any member'}",
             f"Candidates are {names}." if names else "Look at `journalctl -u patroni` there.",
         )
-    return max(chosen, key=lambda member: (member.timeline or 0, member.replayed or 0))
+    # The later timeline may be that of a replica that was promoted by hand.
+    if len({member.timeline for member in chosen if member.timeline}) > 1:
+        raise ClusterError(
+            "cannot choose the new primary: the members are on different timelines",
+            "Run `pgha positions`, and name the right primary.",
+        )
+    return max(chosen, key=lambda member: member.replayed or 0)
 
 
 def require_healthy(

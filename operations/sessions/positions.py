@@ -8,7 +8,7 @@ import gevent
 from agents.common.origin import LSN, lsn
 from operations import sessions
 from operations.patroni.early_failover import PROGRAM
-from operations.util.failures import ProgramError
+from operations.util.failures import AGAIN, ProgramError
 from pgha.cluster import Cluster
 from pgha.postgres import positions
 from pgha.postgres.positions import Wal
@@ -20,10 +20,15 @@ SCRIPT = f"""
 echo "upgrade $(cat {WORK}/state 2>/dev/null)"
 exec runuser -u postgres -- sh -ec '
 line=$({PROGRAM} position); echo "$line"; cd "$1"
-echo "version $(cat PG_VERSION)"; echo system $(od -An -tu8 -N8 global/pg_control)
+version=$(cat PG_VERSION); echo "version $version"; echo system $(od -An -tu8 -N8 global/pg_control)
 timeline=${{line#*: timeline }}; timeline=${{timeline%%,*}}
-[ "$timeline" = 1 ] || cat "pg_wal/$(printf %08X "$timeline").history"' sh "$1"
+[ "$timeline" != 1 ] || exit 0
+history=pg_wal/$(printf %08X "$timeline").history; cat "$history"
+export PATH=/usr/lib/postgresql/$version/bin:/usr/pgsql-$version/bin:$PATH LC_ALL=C TZ=UTC
+fork=$(grep . "$history" | tail -n 1 | cut -f 2)
+pg_waldump -p pg_wal -t "$timeline" -s "$fork" -n 1 2>/dev/null || true' sh "$1"
 """
+SECONDS = 60
 OUTPUT = re.compile(
     r"^upgrade ?(.*)\n.*: timeline (\d+), position (\d+) .*?(, running as the primary)?\n"
     r"version (\d+)\nsystem (\d+)",
@@ -36,24 +41,25 @@ def compare(cluster: Cluster) -> None:
     words = ["sh", "-c", SCRIPT, "sh", cluster.postgresql.data_dir]
     names = [member.name for member in cluster.postgres_members]
     reads = {name: gevent.spawn(sessions.output_of, name, words, "root") for name in names}
+    gevent.joinall(reads.values(), SECONDS)  # a disk may hang
     members, errors = {}, {}
     for name, result in reads.items():
-        status, output = result.get()
+        status, output = result.get() if result.ready() else (1, [])
         if status == 0 and (wal := parse("\n".join(output))):
             members[name] = wal
         else:
             errors[name] = f"{name}: {printable(''.join(output[-1:])) or 'no answer'}"
-    if not members:
-        hint = "Try ssh to one as the deploying user."
-        raise ProgramError("could not read the WAL of any member", [*errors.values()], hint)
-    click.echo("\n".join([*positions.rows(members), *errors.values(), ""]))
-    dedicated = [member.name for member in cluster.postgres_members if member.is_dedicated]
-    name = positions.right_primary(members, dedicated)
-    if errors:
+    hint = AGAIN
+    if members:
+        click.echo("\n".join([*positions.rows(members), ""]))
+        dedicated = [member.name for member in cluster.postgres_members if member.is_dedicated]
+        name = positions.right_primary(members, dedicated)
+        if not errors:
+            click.echo(f"{name} has all WAL of the other members: it is the right primary.")
+            return
         click.echo(f"{name} has all WAL of the members that could be read.")
-        click.echo(f"Without {listed([*errors])}, commits that are only there would be lost.")
-    else:
-        click.echo(f"{name} has all WAL of the other members: it is the right primary.")
+        hint = f"If you choose {name}, commits that are only on {listed([*errors])} are lost."
+    raise ProgramError(f"could not read the WAL of {listed([*errors])}", [*errors.values()], hint)
 
 
 def parse(output: str) -> Wal | None:
@@ -67,6 +73,7 @@ def parse(output: str) -> Wal | None:
         timeline=int(timeline),
         end=int(end),
         forks={int(number): lsn(high, low) for number, high, low in history},
+        promotion="".join(re.findall(r"^rmgr: .*desc: (.*)", output, re.MULTILINE)),
         is_primary=bool(primary),
         is_kept=upgrade == "finished",
     )

@@ -17,6 +17,8 @@ class Wal(NamedTuple):
 
     + system: the identifier of the database system, which a major upgrade changes
     + forks: for each earlier timeline in its history, where the next one has begun
+    + promotion: the first record of its timeline; "" if that is gone. Two promotions at the same
+      position can choose the same number.
     + is_kept: it is the replica that keeps the old version after a major upgrade
     """
 
@@ -25,6 +27,7 @@ class Wal(NamedTuple):
     timeline: int
     end: int
     forks: Mapping[int, int]
+    promotion: str = ""
     is_primary: bool = False
     is_kept: bool = False
 
@@ -32,6 +35,9 @@ class Wal(NamedTuple):
         """Return whether it has all WAL of another member, also what that one may still write."""
         earlier = {number: at for number, at in self.forks.items() if number < other.timeline}
         if self.system != other.system or earlier != other.forks:
+            return False
+        promotions = {self.promotion, other.promotion} - {""}
+        if self.timeline == other.timeline and len(promotions) > 1:
             return False
         return self.end_on(other.timeline) >= other.end_on(other.timeline)
 

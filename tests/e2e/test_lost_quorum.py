@@ -176,7 +176,7 @@ def test_without_any_etcd_data_a_replica_replaces_a_lost_primary(acknowledged: l
     replicas = [node for node in bed.NODES if node != lost]
     lose_etcd_data(bed.NODES)
     bed.docker("kill", bed.container(lost))
-    create_etcd(right_primary()[0], replicas, "--exclude", lost)
+    create_etcd(right_primary(has_all_members=False)[0], replicas, "--exclude", lost)
     wait_for_a_write(acknowledged)
     bed.deploy(*replace_hosts(lost))
     assert_repaired(acknowledged)

@@ -389,3 +389,13 @@ def test_restarts_end_and_never_stop_a_second_member(members: list[PatroniMember
 
 def _restarted(member: PatroniMember) -> PatroniMember:
     return primary(member.name) if member.is_leader else replica(member.name)
+
+
+def test_a_failover_between_different_timelines_needs_a_name() -> None:
+    members = [
+        safety.PatroniMember("node1", "replica", "running", timeline=1, replayed=900),
+        safety.PatroniMember("node2", "replica", "running", timeline=2, replayed=100),
+    ]
+    with pytest.raises(ClusterError, match="on different timelines"):
+        safety.plan_failover(members, None)
+    assert safety.plan_failover(members, "node1").name == "node1"

@@ -99,7 +99,7 @@ USES = {
     "drift": Use("drift", changes=False, code=3),
     "logs": Use("logs @fake/node3"),
     "why": Use("why"),
-    "positions": Use("positions"),
+    "positions": Use("positions", changes=False),
     "top": Use("top @fake/node3 --queries"),
     "live": Use("live", changes=False, code=1),
     "psql": Use("psql -c SELECT"),
@@ -157,6 +157,8 @@ USES = {
 OWN_REFUSALS = {
     ("psql", "no primary"): "there is no primary",
     ("psql", "primary down"): "there is no primary; could not log in to @fake/node2",
+    ("positions", "replica down"): "could not read the WAL of @fake/node1",
+    ("positions", "primary down"): "could not read the WAL of @fake/node2",
     ("switchover --force", "no primary"): "cannot switch over: no primary is running",
     ("switchover --force", "primary down"): "cannot switch over: no primary is running",
     ("restart", "way back"): "Patroni on @fake/node3 does not answer",

@@ -409,7 +409,7 @@ class Simulation:
         elif "sudo -n true" in command:
             status = 77 * bool(self.sudo_password)
         elif "pgha-early-failover position" in command:
-            output = f"upgrade \n{host}: timeline 1, position 9 (0/9)\nversion 18\nsystem 7"
+            output = f"upgrade\n{host}: timeline 1, position 9 (0/9)\nversion 18\nsystem 7"
             return ["echo", output]
         else:
             self.note(host, command)

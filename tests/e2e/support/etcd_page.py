@@ -14,9 +14,9 @@ def run_on(host: str, text: str) -> str:
     return bed.on(host, f"set -e\n{adapted(printed('etcd', text))}")
 
 
-def right_primary() -> tuple[str, int]:
+def right_primary(has_all_members: bool = True) -> tuple[str, int]:
     """Return the member that the page says to choose, and its timeline."""
-    output = pgha(*printed("etcd", "pgha positions").split()[1:])
+    output = pgha(*printed("etcd", "pgha positions").split()[1:], status=int(not has_all_members))
     (chosen,) = re.findall(r"^(\w+) has all WAL", output, re.MULTILINE)
     (timeline,) = re.findall(rf"^ *{chosen} +\d+ +(\d+)", output, re.MULTILINE)
     return chosen, int(timeline)

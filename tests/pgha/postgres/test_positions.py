@@ -50,6 +50,7 @@ def test_the_right_primary(members, right):
         ({"a": FIRST._replace(end=101), "b": SECOND}, "a and b each have WAL that the other lacks"),
         ({"a": FIRST._replace(is_primary=True), "b": SECOND}, "a and b each have WAL"),
         ({"a": SECOND, "b": SECOND._replace(forks={1: 90})}, "a and b each have WAL"),
+        ({"a": SECOND._replace(promotion="1"), "b": SECOND._replace(promotion="2")}, "each have"),
         (dict.fromkeys("ab", FIRST._replace(is_primary=True)), "both run as a primary"),
         ({"a": SECOND._replace(system="6"), "b": FIRST}, "different database systems"),
         ({"dedicated": SECOND, "b": FIRST}, "only the dedicated replica"),
@@ -64,6 +65,7 @@ def test_no_member_is_named(members, problem):
 def test_the_output_of_a_member():
     output = (
         "upgrade\nnode2: timeline 3, position 120 (0/78), running as the primary\nversion 18\n"
-        "system 7\n1\t0/50\tno recovery target specified\n\n2\t0/64\tbefore 2026-03-01"
+        "system 7\n1\t0/50\tno recovery target specified\n\n2\t0/64\tbefore 2026-03-01\n"
+        "rmgr: XLOG len (rec/tot): 42/42, desc: END_OF_RECOVERY tli 3"
     )
-    assert parse(output) == Wal(18, "7", 3, 120, {1: 80, 2: 100}, is_primary=True)
+    assert parse(output) == Wal(18, "7", 3, 120, {1: 80, 2: 100}, "END_OF_RECOVERY tli 3", True)
