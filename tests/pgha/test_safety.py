@@ -15,6 +15,7 @@ from pgha.safety import (
     etcd_start,
     leader,
     next_restart,
+    plan_failover,
     plan_switchover,
     require_healthy,
     switchover_candidate,
@@ -393,9 +394,9 @@ def _restarted(member: PatroniMember) -> PatroniMember:
 
 def test_a_failover_between_different_timelines_needs_a_name() -> None:
     members = [
-        safety.PatroniMember("node1", "replica", "running", timeline=1, replayed=900),
-        safety.PatroniMember("node2", "replica", "running", timeline=2, replayed=100),
+        PatroniMember("node1", "replica", "running", timeline=1, replayed=900),
+        PatroniMember("node2", "replica", "running", timeline=2, replayed=100),
     ]
     with pytest.raises(ClusterError, match="on different timelines"):
-        safety.plan_failover(members, None)
-    assert safety.plan_failover(members, "node1").name == "node1"
+        plan_failover(members, None)
+    assert plan_failover(members, "node1").name == "node1"
