@@ -59,10 +59,12 @@ def _server(program: str) -> subprocess.Popen[str]:
 
 
 def _compile_templates() -> None:
-    templates = import_module("operations.util.files")._templates()
-    for name in templates.list_templates():
-        with suppress(TemplateSyntaxError):  # it has other brackets
-            templates.get_template(name)
+    files = import_module("operations.util.files")
+    for name in files._templates().list_templates():
+        # The cache on the disk does not know with which brackets a template was compiled.
+        if "[[" not in Path(files.TEMPLATES, name).read_text():
+            with suppress(TemplateSyntaxError):
+                files._templates().get_template(name)
 
 
 def _serve() -> None:
