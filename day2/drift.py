@@ -7,10 +7,10 @@ Prints what the next deploy would change, and the parameters that ALTER SYSTEM h
 deploy changes. Exit status: 0 if nothing differs, 3 if something does, 1 after an error.
 """
 
-from pyinfra import host, local
+from pyinfra import host
 
-from operations import preflight, run
+from operations import packaged, preflight, run
 from operations.checks import drift
 
-local.include(run.deploy_script())
+packaged.include_deploy()
 drift.collect(None if host.name in run.other_hosts() else preflight.enter())

@@ -5,8 +5,9 @@ from functools import wraps
 from inspect import signature
 from typing import Any, ParamSpec
 
-from pyinfra import api
+from pyinfra import api, host
 
+from operations.util.arguments import of_pgha
 from operations.util.errors import report_errors
 from operations.util.reading import forget
 from pgha.errors import ClusterError
@@ -44,7 +45,8 @@ def operation(title: str) -> Callable[[Callable[P, Commands | None]], Callable[P
         @wraps(add)
         def call(*arguments: P.args, **options: P.kwargs) -> None:
             names = parameters.bind(*arguments, **options).arguments
-            add(*arguments, name=title.format_map(names), **options)
+            with of_pgha(host) as fixed:
+                add(*arguments, name=title.format_map(names), **options, **fixed)
 
         return call
 

@@ -1,14 +1,17 @@
 """What a user's own steps need to connect an application: a URL, and the CA's certificate."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from typing import Any
 from urllib.parse import quote, urlencode
 
-from pyinfra import inventory
+from pyinfra import host, inventory, state
+from pyinfra.api.state import BaseStateCallback
 from pyinfra.context import ctx_host
+from typing_extensions import override
 
 from operations import packaged, run
-from operations.secrets import require_secrets, secrets_to_deploy
+from operations.secrets import require_secrets, save_passwords, secrets_to_deploy
 from operations.tls import company
 from operations.util import masking
 from operations.util.errors import report_errors
@@ -17,6 +20,8 @@ from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.text import some
+
+NO_DEPLOY = "this run deploys no host of the cluster, so it cannot create them"
 
 
 @report_errors()
@@ -27,10 +32,7 @@ def connection_url(role: str, database: str, ca_file: str, pooled: bool) -> str:
             f"postgresql_roles has no role {role} with a password",
             f"Add it there, or use {some(cluster.password_roles)}.",
         )
-    with _as_member():
-        password = _secrets().role(role)
-    if _deploys():
-        packaged.hand_out_password()
+    password = _of_secrets(lambda secrets: secrets.role(role))
     masking.hide(password)
     port = cluster.pgbouncer.port if pooled else cluster.haproxy.rw_port
     servers = [f"{address}:{port}" for address in cluster.advertised_addresses]
@@ -52,19 +54,40 @@ def _database_of(cluster: Cluster, role: str) -> str:
 
 @report_errors()
 def ca_certificate() -> str:
+    return _of_secrets(lambda secrets: company.trusted_by_clients(run.cluster(), secrets))
+
+
+def _of_secrets(select: Callable[[Secrets], str]) -> str:
+    """Return a value as it is after this run. No step runs before that value is saved."""
+    members = {each.name for each in run.cluster().hosts} & {*run.active_hosts()}
     with _as_member():
-        return company.trusted_by_clients(run.cluster(), _secrets())
+        if not (tasks.own_script and members):
+            return select(require_secrets(NO_DEPLOY))
+        value = select(secrets_to_deploy()[-1])
+
+    @report_errors()
+    def require_saved() -> None:
+        with _as_member():
+            if any(map(packaged.has_called, inventory)):
+                save_passwords()
+            elif select(require_secrets(NO_DEPLOY)) != value:
+                raise ClusterError("the secrets are not deployed yet", "Deploy the cluster first.")
+
+    if state.is_executing:
+        require_saved()
+    elif not packaged.has_called(host):  # for later steps, the deploy saves it
+        state.add_callback_handler(_BeforeFirstStep(require_saved))
+    return value
 
 
-def _secrets() -> Secrets:
-    """Return the secrets after this run. New ones count only if it deploys, and so saves, them."""
-    if _deploys():
-        return secrets_to_deploy()[-1]
-    return require_secrets("this run deploys no host of the cluster, so it cannot create them")
+class _BeforeFirstStep(BaseStateCallback):
+    def __init__(self, action: Callable[[], None]) -> None:
+        self.actions = [action]
 
-
-def _deploys() -> bool:
-    return bool(tasks.own_script and run.active_hosts())
+    @override
+    def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
+        while self.actions:
+            self.actions.pop()()
 
 
 @contextmanager

@@ -1,9 +1,12 @@
 """Which failed hosts end a run. Only for those outside the cluster, this is the user's choice."""
 
-from pyinfra import state
-from pyinfra.api import State
+from collections.abc import Callable
+
+from pyinfra import inventory, state
+from pyinfra.api.exceptions import DeployError
 
 from operations import run
+from operations.util import connection, patches
 from operations.util.run_state import per_run
 
 indispensable = per_run(set[str])
@@ -13,19 +16,29 @@ indispensable = per_run(set[str])
 def begin() -> None:
     """Decide in pyinfra's place. The user's own configuration is complete by now."""
     percent = state.config.FAIL_PERCENT
-    ask = state.should_raise_failed_hosts  # pyinfra's question in a run without -y
 
-    def stops(current: State) -> bool:
-        failed = {each.name for each in current.failed_hosts}
-        if run.task().is_partial:
-            return bool(failed & indispensable())
-        # To continue with the other members could lose the quorum, or new secrets.
-        if failed - run.other_hosts():
+    def stops(ask: Callable[[], bool]) -> bool:
+        if _lacks_member():
             return True
-        share = 100 * len(failed) / len(current.activated_hosts | current.failed_hosts)
-        if percent is None or share <= percent:
-            return False
-        return ask(current) if ask else True
+        share = 100 * len(state.failed_hosts) / len(state.activated_hosts | state.failed_hosts)
+        return not run.task().is_partial and percent is not None and share > percent and ask()
 
-    state.should_raise_failed_hosts = stops
-    state.config.FAIL_PERCENT = 0
+    patches.after_failures(stops)
+
+
+def _lacks_member() -> bool:
+    """To continue with the other members could lose the quorum, or new secrets."""
+    failed = {each.name for each in state.failed_hosts} - run.other_hosts()
+    return bool(failed & indispensable() if run.task().is_partial else failed)
+
+
+def catch_up() -> None:
+    """Treat the hosts as if pgha had chosen them before pyinfra connected."""
+    down = {inventory.get_host(name) for name in connection.down()}
+    state.active_hosts -= down
+    state.failed_hosts = {*filter(state.is_host_in_limit, state.failed_hosts | down)}
+    if _lacks_member():
+        raise DeployError(
+            "a host of the cluster has failed before the call of deploy_cluster()\n"
+            "    HINT: Its error is printed above. Nothing was changed."
+        )

@@ -6,56 +6,66 @@ from types import CodeType
 from typing import Any
 
 import click
-from pyinfra import host, inventory, state
-from pyinfra.api import Host
+from pyinfra import host, inventory, local, state
+from pyinfra.api import Host, deploy
 from pyinfra.api.exceptions import DeployError
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
 from operations import operation, preview, run, status
-from operations.secrets import save_passwords
-from operations.util import connection, reading, screen
+from operations.util import connection, patches, reading, screen
+from operations.util.errors import report_errors
 from operations.util.run_state import once, per_run
+from pgha import tasks
+from pgha.inventory import user_files
 
 CALL_HINT = (
     "\n    HINT: Call it once, for all hosts, outside of conditions and loops."
     " It changes only the hosts of the cluster."
 )
-# Whatever the user has configured, all hosts run each operation together, and stop if it fails.
-IN_STEP = {
-    "_ignore_errors": False, "_continue_on_error": False, "_serial": False, "_run_once": False,
-    "_parallel": 0,
-}  # fmt: skip
 
 _calls = per_run(dict[Host, str])
 """By host, the first operation of its call. Hosts that call from the same line have the same."""
-_early_readers = per_run(set[str])
-"""The hosts that have got a password before their call."""
 
 
 def deploy_cluster() -> None:
     """Run deploy.py for a host of the cluster. Any other host waits for its end."""
-    if host in _calls():
+    if has_called(host):
         raise DeployError(f"deploy_cluster() was called twice for {host.name}{CALL_HINT}")
-    arguments: Any = host.current_deploy_kwargs  # of each operation, until this call returns
-    if arguments["_if"]:  # a host could skip the step that saves the secrets, or a restart
+    # With a condition, a host could skip the step that saves the secrets, or a restart.
+    if patches.arguments_in_force(host)["_if"]:
         raise DeployError(f"cannot call deploy_cluster() with the condition _if{CALL_HINT}")
-    arguments.update(connection.AS_ROOT | IN_STEP)
+    if host.name in connection.down():
+        return
     wait_for_all()
-    _calls()[inventory.get_host(host.name)] = host.op_hash_order[-1]
+    _calls()[inventory.get_host(host.name)] = patches.operations_of(host)[-1]
     if host.name in run.other_hosts():
         _report_without_cluster()
     else:
         exec(_deploy_script(), {"__file__": run.DEPLOY})  # noqa: S102  # as pyinfra runs a script
     wait_for_all()
+    if run.is_preview():
+        preview.pending_operations(host)  # now, while it is connected
 
 
-def hand_out_password() -> None:
-    """Have the passwords saved before a step can use one. The deploy does that for later steps."""
-    if state.is_executing:
-        save_passwords()
-    elif host not in _calls():
-        _early_readers().add(host.name)
+def has_called(member: Host) -> bool:
+    return member in _calls()
+
+
+def include_deploy() -> None:
+    """Run what `pgha deploy` runs. Only that shows whether a project's script calls pgha."""
+    local.include(run.deploy_script())
+    if tasks.own_script and not has_called(host):
+        _leave_out_script()
+        patches.operations_of(host).clear()
+        state.ops[host].clear()
+        deploy("pgha")(deploy_cluster)()
+
+
+@once
+def _leave_out_script() -> None:
+    screen.tell(f"{tasks.own_script} does not call deploy_cluster(), so it is left out")
+    state.failed_hosts = {each for each in state.failed_hosts if each.name not in run.other_hosts()}
 
 
 @cache
@@ -88,8 +98,10 @@ def _report_without_cluster() -> None:
 # --- failures ---------------------------------------------------------------------------------
 
 
+@report_errors()
 def begin() -> None:
     """Guard a run of a user's script. Its own configuration is complete by now."""
+    user_files.check_hosts(run.inventory_file())
     state.add_callback_handler(_Guard())
     if run.is_preview():
         # The plan is printed after pyinfra has disconnected, also with -y.
@@ -102,8 +114,6 @@ class _Guard(BaseStateCallback):
     def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
         if problem := _missing_call():
             raise DeployError(problem)
-        if _early_readers():
-            save_passwords()
 
 
 def _check_preview() -> str:
@@ -116,6 +126,8 @@ def _check_preview() -> str:
 def _missing_call() -> str:
     """Return an error unless all hosts share one call: only then do they wait for each other."""
     calls = {each.name: _calls().get(each) for each in inventory.get_active_hosts()}
+    if not _calls():
+        return ""
     if missing := sorted(name for name, call in calls.items() if call is None):
         return f"deploy_cluster() was not called for {', '.join(missing)}{CALL_HINT}"
     if len({*calls.values()}) > 1:

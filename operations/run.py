@@ -28,7 +28,7 @@ from pgha.errors import ClusterError
 from pgha.hosts import GROUPS, Host
 from pgha.inventory import user_files
 from pgha.inventory.names import check_data_names
-from pgha.inventory.validation import read_options
+from pgha.inventory.validation import is_option, read_options
 from pgha.settings import TEXT_NAMES
 from pgha.settings.options import Options
 from pgha.tasks import ANY, TASKS, Task, command, of_script
@@ -36,6 +36,8 @@ from pgha.tasks import ANY, TASKS, Task, command, of_script
 DEPLOY = str(PROJECT / "deploy.py")
 SCRIPTS = (Path(DEPLOY), PROJECT / "verify.py", *PROJECT.glob("day2/*.py"))
 INTERRUPTED = 130  # the exit status after Ctrl-C
+OPTIONS = {*Options.model_fields}
+LASTING = {"restarts", "max_transaction_seconds"}  # these options can also be settings
 
 # The phases in their order, and the groups whose hosts take part in each.
 PHASES = {
@@ -76,7 +78,9 @@ def start(options: dict[str, Any]) -> None:
     """
     command_line.update(options)
     with report_errors():
-        user_files.check(Path(options["inventory"]))
+        user_files.check_files(inventory_file())
+        if not table.own_script:  # otherwise, the inventory may need the rest of config.py
+            user_files.check_hosts(inventory_file())
         for each in tasks():
             check_data_names(each, _data(), has_own_steps=bool(table.own_script))
         for option in ("serial", "no_wait"):
@@ -119,8 +123,8 @@ def tasks() -> list[Task]:
         return [TASKS[command_line["task"]]]
     paths = [Path(name).resolve() for name in command_line.get("operations", ())]
     scripts = [str(path.relative_to(PROJECT)) for path in paths if path in SCRIPTS]
-    if table.own_script and not scripts:
-        scripts = ["deploy.py"]
+    if table.own_script and "day2/drift.py" not in scripts:
+        scripts.insert(0, "deploy.py")
     return [of_script(script, _data()) for script in scripts]
 
 
@@ -205,10 +209,32 @@ def inventory_directory() -> Path:
     return inventory_file().parent
 
 
+def settings_folders() -> list[Path]:
+    """Return where pyinfra has looked for the data of groups."""
+    if not Path(command_line["inventory"]).exists():
+        return []
+    folders = [Path(state.cwd or ""), inventory_directory().resolve()]
+    more = map(Path, command_line.get("group_data", ()))
+    return [*dict.fromkeys([*(each / "group_data" for each in folders), *more])]
+
+
 @report_errors()
 def options() -> Options:
-    """Return the options that `--data` gives to this run."""
-    return read_options({name: host.data.get(name) for name in Options.model_fields})
+    """Return the options that `--data` or a script gives to this run.
+
+    Their names are ordinary words, such as `role`, which a project may use for its own data.
+    """
+    usable = {name for each in tasks() for name in each.options.split()} or OPTIONS
+    data = {name: host.data.get(name) for name in OPTIONS}
+    valid = {name for name in usable if is_option(name, data[name])}
+    if not (table.own_script or table.has_own_commands):  # one of our scripts, with pyinfra
+        return read_options({name: data[name] for name in OPTIONS & {*valid, *_data()}})
+    values = {name: data[name] for name in valid & LASTING}
+    if not table.own_script or len(tasks()) > 1:
+        values |= host.get_deploy_data()  # of `local.include` in one of our scripts
+    values |= inventory.get_override_data()
+    names = usable if table.own_script else OPTIONS
+    return read_options({name: values.get(name) for name in names})
 
 
 # --- the hosts --------------------------------------------------------------------------------

@@ -3,32 +3,74 @@
 import signal
 
 import click
-from pyinfra import config, state
+from pyinfra import config, inventory, state
+from pyinfra.api.exceptions import DeployError
 
 from operations import failed_hosts, packaged, run
 from operations.preflight import hosts
 from operations.procedures.leaving import connections
 from operations.util import connection, patches
+from operations.util.run_state import once
 from pgha import tasks
+from pgha.hosts import GROUPS
 
 
 def begin(context: click.Context) -> None:
     """Configure pyinfra for the run whose options the context has."""
-    connection.configure(config)
+    _prepare_logins()
     run.start(context.params)
     patches.after_inventory(patches.remember_group_data)
     patches.after_inventory(run.keep_text)
     if screen := context.obj:  # of the command `pgha`
         patches.after_inventory(lambda: state.add_callback_handler(screen))
+    if tasks.own_script:
+        patches.after_inventory(packaged.begin)
     if run.task().name == "remove":
         patches.after_inventory(connections.choose)
     if run.tasks():
         patches.after_inventory(hosts.choose)
+    if "." in context.params["operations"][0]:  # a script or a function
+        patches.after_inventory(failed_hosts.begin)
     # Without any host, pyinfra does not even run deploy.py, and exits with status 0. So a --limit
     # without a match, or a misspelt inventory, has to fail here.
     context.call_on_close(run.finish)
-    if tasks.own_script:
-        patches.after_inventory(packaged.begin)
-    if any(name.endswith(".py") for name in context.params["operations"]):
-        patches.after_inventory(failed_hosts.begin)
     signal.signal(signal.SIGINT, run.interrupt)  # pyinfra's own handler exits with status 0
+
+
+@once
+def _prepare_logins() -> None:
+    connection.configure(config)
+
+
+def wait_for_call(context: click.Context) -> None:
+    """Leave a run of the user's script alone, except that it logs in to a cluster as pgha does."""
+
+    def prepare() -> None:
+        groups = {group for each in inventory for group in each.groups}
+        chosen = {
+            group for each in filter(state.is_host_in_limit, inventory) for group in each.groups
+        }
+        if groups >= {"postgres", "etcd"} and chosen & {*GROUPS}:
+            _prepare_logins()
+
+    run.command_line.update(inventory=context.params["inventory"], data=context.params["data"])
+    patches.after_inventory(prepare)
+
+
+@once
+def begin_at_call(context: click.Context) -> None:
+    """Begin now, unless `begin` has been called. pyinfra has connected, but changed nothing."""
+    if state.is_executing:
+        raise DeployError(f"cannot call deploy_cluster() in an operation{packaged.CALL_HINT}")
+    if not tasks.own_script:
+        raise DeployError(
+            "cannot call deploy_cluster() in this run of one of pgha's scripts\n"
+            "    HINT: Run your script by itself."
+        )
+    if run.has_started():
+        return
+    for each in state.failed_hosts:
+        if not each.connected:
+            connection.give_up(each, "its error is printed above")
+    begin(context)
+    failed_hosts.catch_up()

@@ -23,9 +23,11 @@ from operations.util.failures import LastErrors, ProgramError
 from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.errors import ClusterError
+from pgha.inventory import project_folder
 from pgha.settings.options import Options
 from pgha.tasks import ANY, TASKS
 from pgha_cli import ending, folder, log, scripts
+from pyinfra_pgha import modules
 
 F = Callable[..., Any]
 EXCLUDE = click.option(
@@ -182,8 +184,7 @@ def backup_options(function: F) -> F:
 def inventory() -> Path:
     """Return the inventory of the cluster that this command is about."""
     path = folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
-    if str(path.parent) not in sys.path:  # as in pyinfra, it may import modules of its project
-        sys.path.append(str(path.parent))
+    modules.separate(project_folder.of(path))  # as in pyinfra, it may import those of its project
     return path
 
 
@@ -201,6 +202,7 @@ def enter(task: str, confirms: bool = False, **data: object) -> Cluster:
     if TASKS[task].runs_in != ANY:  # the others, such as psql, print all that their program does
         with suppress(OSError):  # a full disk here must not prevent a backup
             log.start(inventory(), task)
+    folder.prepare_environment(inventory())
     cluster = sessions.enter(inventory(), task, confirms)
     ctx_inventory.get().get_override_data().update(data)
     return cluster

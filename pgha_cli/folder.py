@@ -1,13 +1,22 @@
 """The folder of a cluster, which has its inventory."""
 
 import os
+import re
+import runpy
+import sys
 from collections.abc import Iterator, Sequence
+from contextlib import chdir
+from functools import cache
 from pathlib import Path
 
+from pyinfra.api import Config
+from pyinfra.context import ctx_config
+
 from pgha.errors import ClusterError
-from pgha.inventory import user_files
+from pgha.inventory import project_folder, user_files
 
 VARIABLE = "PGHA_CLUSTER"
+SETS_ENVIRONMENT = re.compile(rb"dotenv|environ(\[.*\] *=|\.update|\.setdefault)|sys\.path")
 
 
 def find_inventory(given: str | None) -> Path:
@@ -22,8 +31,26 @@ def find_inventory(given: str | None) -> Path:
     )
 
 
+@cache
+def prepare_environment(inventory: Path) -> None:
+    """Run the project's config.py if the inventory or the settings may depend on it.
+
+    Otherwise, only a deploy runs it: it may ask for what only the user's own steps need.
+    """
+    folder = project_folder.of(inventory)
+    config = folder / "config.py"
+    if project_folder.is_configured(folder) and SETS_ENVIRONMENT.search(config.read_bytes()):
+        try:
+            with chdir(folder), ctx_config.use(Config()):
+                runpy.run_path(str(config))
+        except Exception as error:
+            raise user_files.mistake(config, error) from None
+        sys.modules.pop("pyinfra_pgha.configure", None)  # a deploy imports it again
+
+
 def full_name(inventory: Path, name: str) -> str:
     """Return a host's name in the inventory, such as shop-node1 for node1 in the folder shop."""
+    prepare_environment(inventory)
     names = {host for host, _ in user_files.hosts(inventory)}
     longer = f"{inventory.parent.name}-{name}"
     return longer if name not in names and longer in names else name

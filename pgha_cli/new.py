@@ -11,11 +11,11 @@ import click
 
 from operations.util import files
 from pgha.errors import ClusterError
+from pgha.inventory import project_folder
 from pgha.inventory.examples import BACKUP, CLUSTER, DATABASE, HAPROXY
 from pgha.secrets import git
 from pgha.settings.literals import wrapped
 from pgha_cli import new_bucket
-from pyinfra_pgha import project, scripts
 
 NAME = re.compile(r"[a-z][a-z0-9-]{0,49}")
 TARGETS = {
@@ -79,9 +79,11 @@ def _is_complete(folder: Path, target: str) -> bool:
     text = path.read_text(errors="replace") if path.is_file() else ""
     match target:
         case "deploy.py":
-            return project.calls_deploy(path, folder)
+            return path.is_file() and (
+                project_folder.mentions_call(path) or project_folder.is_configured(folder)
+            )
         case "config.py":
-            return scripts.is_configured(folder)
+            return project_folder.is_configured(folder)
         case ".gitignore":
             is_exposed = git.would_commit(folder / "secrets.yml")
             if is_exposed is None:  # not a repository yet

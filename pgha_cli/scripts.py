@@ -18,10 +18,9 @@ from pyinfra_cli.exceptions import UnexpectedExternalError, UnexpectedMixin
 
 from operations.util.failures import LastErrors
 from operations.util.screen import Screen
-from pgha.inventory import user_files
-from pgha_cli import PROJECT, ending, log
-from pyinfra_pgha import project
-from pyinfra_pgha import scripts as own_scripts
+from pgha.inventory import project_folder, user_files
+from pgha_cli import PROJECT, ending, folder, log
+from pyinfra_pgha import modules, project
 
 WITH_OWN_STEPS = ("deploy.py", "day2/drift.py")
 
@@ -50,10 +49,10 @@ def run(
     if verbose:
         command = ["pyinfra", os.path.relpath(inventory), script, *start, *arguments, *given]
         click.echo(shlex.join(command), err=True)
-    files = _script_and_config(inventory.parent, script, has_own_steps)
+    files = _script_and_config(inventory, script, has_own_steps)
     terminal = Screen(sys.stderr, confirms)
     file = log.create(inventory, Path(script).stem)
-    os.chdir(inventory.parent)
+    os.chdir(project_folder.of(inventory))
     _set_up_pyinfra()
     error, status = None, 0
     with redirect_stderr(file):
@@ -75,26 +74,27 @@ def run(
     sys.exit(status)
 
 
-def _script_and_config(folder: Path, script: str, has_own_steps: bool) -> list[str]:
-    """Return pyinfra's arguments for both. By default, it reads the folder's config.py."""
-    if has_own_steps and script in WITH_OWN_STEPS and _is_project(folder):
-        return [script if script == "deploy.py" else str(PROJECT / script)]
+def _script_and_config(inventory: Path, script: str, has_own_steps: bool) -> list[str]:
+    """Return pyinfra's arguments for both. By default, it reads the project's config.py."""
+    root = project_folder.of(inventory)
+    modules.separate(root)
+    if has_own_steps and script in WITH_OWN_STEPS and _is_project(root):
+        return [project.FOR_PGHA if script == "deploy.py" else str(PROJECT / script)]
+    folder.prepare_environment(inventory)
     return [str(PROJECT / script), f"--config={PROJECT / 'config.py'}"]
 
 
-def _is_project(folder: Path) -> bool:
-    """Return whether a folder has a deploy.py that calls pgha; refuse one without its config.py."""
-    script = folder / "deploy.py"
-    user_files.check_file(script)
-    if not project.calls_deploy(script, folder):
-        if script.exists() and not (folder / "operations" / "preflight").exists():  # a checkout
-            click.echo(f"{script} does not call deploy_cluster(), so it is left out", err=True)
+def _is_project(root: Path) -> bool:
+    """Return whether a folder has a deploy.py that may call pgha; refuse one without config.py."""
+    script = root / "deploy.py"
+    if not script.is_file() or (root / "operations" / "preflight").exists():  # a checkout
         return False
-    user_files.check_file(folder / "config.py")
-    try:
-        is_configured = own_scripts.is_configured(folder)
-    except SyntaxError as error:
-        raise user_files.mistake(folder / "config.py", error) from None
+    user_files.check_file(script)
+    is_configured = project_folder.is_configured(root)
+    if not (is_configured or project_folder.mentions_call(script)):
+        click.echo(f"{script} is left out, since config.py does not configure pgha", err=True)
+        return False
+    user_files.check_file(root / "config.py")
     if not is_configured:
         raise click.ClickException(project.NO_CONFIGURATION)
     return True

@@ -4,7 +4,6 @@ config.py needs the line `import pyinfra_pgha.configure`.
 """
 
 from pyinfra.api import deploy
-from pyinfra.api.exceptions import DeployError
 
 from pyinfra_pgha import project
 
@@ -17,15 +16,10 @@ def deploy_cluster() -> None:
 
     Call it once, for all hosts. It changes nothing on those in none of pgha's groups: they wait.
     """
-    project.require_configuration()
-    if not project.deploys_cluster():
-        raise DeployError(
-            "could not find the call of deploy_cluster() before this run began\n"
-            "    HINT: Call it by that name in the script, or in a file of this project that the"
-            " script imports or includes by its plain name."
-        )
-    from operations import packaged
+    context = project.context()
+    from operations import packaged, startup
 
+    startup.begin_at_call(context)
     packaged.deploy_cluster()
 
 
@@ -38,7 +32,7 @@ def connection_url(
     + ca_file: the client's file with `ca_certificate()`; by default, ~/.postgresql/root.crt
     + pooled: connect through PgBouncer
     """
-    project.load()
+    project.context()
     from operations import clients
 
     return clients.connection_url(role, database, ca_file, pooled)
@@ -46,7 +40,7 @@ def connection_url(
 
 def ca_certificate() -> str:
     """Return the certificates with which a client verifies the cluster, as PEM."""
-    project.load()
+    project.context()
     from operations import clients
 
     return clients.ca_certificate()

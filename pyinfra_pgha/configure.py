@@ -1,11 +1,9 @@
-"""A project's config.py imports this, since only that file runs before pyinfra connects.
-
-It changes no run whose scripts do not deploy the cluster.
-"""
+"""A project's config.py imports this, since only that file runs before pyinfra connects."""
 
 import click
 
 from pyinfra_pgha import project
 
-if context := click.get_current_context(silent=True):
+context = click.get_current_context(silent=True)
+if context and "operations" in context.params:  # pyinfra's own command
     project.configure(context)

@@ -1,80 +1,66 @@
-"""The user's project, in which pyinfra runs: whether this run concerns pgha, and its modules."""
+"""A run of pyinfra in the user's project. It becomes a run of pgha when a script calls that."""
 
-import sys
-from functools import cache
+import re
 from pathlib import Path
 
 import click
 from pyinfra.api.exceptions import DeployError
 
 from pgha_cli import PROJECT
-from pyinfra_pgha import scripts
+from pyinfra_pgha import modules
 
 NO_CONFIGURATION = (
     "config.py does not configure pgha, so nothing was changed\n"
     "    HINT: Add this line to config.py, in the folder in which pyinfra runs:\n"
-    f"    {scripts.CONFIG_LINE}"
+    "    import pyinfra_pgha.configure"
 )
-# pgha's own modules. They are on the import path only in runs that need them.
-MODULES = ("operations", "facts", "agents", "chaos", "pgha")
+# With this line in a script, pgha need not wait for the call. So it can also explain a run that
+# never gets there, such as one in which no host answers.
+PLAIN_CALL = re.compile(rb"^(\w+\.)?deploy_cluster\(", re.MULTILINE)
+FOR_PGHA = f"{__name__}.deploy"
+"""What `pgha deploy` gives to pyinfra in place of the project's deploy.py."""
 
-_options: dict[str, str] = {}
-"""The inventory of this run, and the user's script that deploys the cluster, if there is one."""
+_contexts: list[click.Context] = []
 
 
 def configure(context: click.Context) -> None:
-    """Prepare a run that deploys the cluster, or that has a script of pgha. Leave others alone."""
-    given = [Path(name) for name in context.params["operations"] if name.endswith(".py")]
-    ours = [path for path in given if path.resolve().parent in (PROJECT, PROJECT / "day2")]
-    if any(path.name == "drift.py" for path in ours):
-        given.append(Path("deploy.py"))
-    own = next((str(path) for path in given if calls_deploy(path, Path.cwd())), "")
-    _options.update(inventory=context.params["inventory"], own_script=own)
-    if own or ours:
-        load()
-        from operations import startup
-
-        startup.begin(context)
-    else:
-        sys.path.append(str(PROJECT))  # an inventory may import pgha.inventory.terraform
-
-
-def calls_deploy(script: Path, folder: Path) -> bool:
-    """Return whether a script deploys the cluster; raises DeployError if Python cannot read it."""
-    try:
-        return scripts.calls_deploy(script, folder)
-    except SyntaxError as error:
-        problem = f"{error.filename}, line {error.lineno}: {error.msg}"
-        raise DeployError(f"{problem}\n    HINT: Correct this line.") from None
-
-
-def deploys_cluster() -> bool:
-    return bool(_options["own_script"])
-
-
-def require_configuration() -> None:
-    if not _options:
-        raise DeployError(NO_CONFIGURATION)
-
-
-@cache
-def load() -> None:
-    """Let Python find pgha's modules; raises DeployError if the project has one of their names."""
-    require_configuration()
-    folder = Path.cwd()
-    for name in MODULES:
-        own = [*folder.glob(f"{name}.py"), *folder.glob(f"{name}/*.py")]
-        is_cluster = (folder / name / "inventory.py").exists()
-        if own and not is_cluster and folder != PROJECT:
-            raise DeployError(
-                f"this project has a module named {name}, and so has pgha\n"
-                f"    HINT: Rename yours, for example to my_{name}, and change its imports."
-                " Python can import only one of them."
-            )
-    sys.path.insert(0, str(PROJECT))
+    """Prepare a run of pyinfra for a call of pgha."""
+    _contexts.append(context)
+    modules.separate(Path.cwd())
+    words = context.params["operations"]
+    if "." not in words[0]:  # such as exec
+        return
+    scripts = [Path(word) for word in words if word.endswith(".py")]
+    ours = [path for path in scripts if path.resolve().parent in (PROJECT, PROJECT / "day2")]
+    calling = [str(path) for path in scripts if path not in ours and _has_plain_call(path)]
+    is_drift = any(path.name == "drift.py" for path in ours)
+    if words[0] == FOR_PGHA or (is_drift and Path("deploy.py").is_file()):
+        calling.append("deploy.py")
     from pgha import tasks
 
-    tasks.own_script = _options["own_script"]  # before other modules write their hints
-    from operations import run
+    # Before other modules write their hints.
+    tasks.own_script = next(iter(calling), "" if ours else str(words[-1 if scripts else 0]))
+    from operations import startup
 
-    run.command_line.setdefault("inventory", _options["inventory"])
+    if calling or ours:
+        startup.begin(context)
+    else:
+        startup.wait_for_call(context)
+
+
+def _has_plain_call(script: Path) -> bool:
+    return script.is_file() and bool(PLAIN_CALL.search(script.read_bytes()))
+
+
+def context() -> click.Context:
+    """Return what config.py has kept, since click gives it to the main greenlet only."""
+    if not _contexts:
+        raise DeployError(NO_CONFIGURATION)
+    return _contexts[0]
+
+
+def deploy() -> None:
+    context()
+    from operations import packaged
+
+    packaged.include_deploy()

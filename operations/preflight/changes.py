@@ -2,6 +2,8 @@
 
 from dataclasses import replace
 
+from pyinfra import inventory
+
 from facts.host import HostHardware
 from facts.record import HostRecord
 from facts.together import Request
@@ -9,16 +11,18 @@ from operations import run
 from operations.pgbackrest.hosts import SERVER_UNIT
 from operations.preflight import bucket, membership
 from operations.ssh_trust import SSH_CONFIG
-from operations.util import files
+from operations.util import files, inventories
 from operations.util.errors import readable
 from operations.util.reading import read, read_if_up
 from pgha.cluster import Node
 from pgha.deploy import record
 from pgha.deploy.record import MOVE_HINT, Record
 from pgha.errors import ClusterError
-from pgha.secrets import Secrets
+from pgha.secrets import Secrets, store
+from pgha.settings import EFFECTS
 from pgha.systems.sizing import Hardware, settled, smallest
 from pgha.tasks import RENEWAL
+from pgha.text import listed, some
 from pgha.tls import DIRECTORY
 
 TRANSPORT_PHASES = ("firewall", "ssh_trust", "certificates", "pgbackrest")
@@ -42,6 +46,7 @@ def refuse(node: Node, secrets: Secrets, own: Record) -> None:
         membership.refuse_missing(node)
     # A new host has no record, but has to fit the others.
     known = own if own.settings else record_of_another_host(node)
+    _require_settings(node, known)
     record.check(known, record.declared(node.cluster, node.host, secrets))
 
 
@@ -49,7 +54,31 @@ def require_cluster(node: Node, name: str, applied: Record | None = None) -> Non
     """Refuse the host `name` if it belongs to another cluster (ClusterError)."""
     applied = applied or _read(node, name)
     if applied:
+        _require_settings(node, applied)
         record.require_cluster(applied, name, node.cluster.general.name)
+
+
+def _require_settings(node: Node, applied: Record) -> None:
+    """Refuse to take a cluster back to the defaults because this run has not found its settings."""
+    members = (inventory.get_host(each.name) for each in node.cluster.hosts)
+    given = {name for each in members for name in inventories.data_of(each)}
+    folders = run.settings_folders()
+    has_files = any(each.is_file() or any(each.glob("*.py")) for each in folders)
+    if has_files and not given.isdisjoint({*EFFECTS, *store.SETTINGS}):
+        return
+    wanted = record.settings(node.cluster)
+    if applied.version != record.version():  # its default parameters may have been others
+        del wanted["postgresql_parameters"]
+    lost = [name for name, value in applied.settings.items() if value != wanted.get(name, value)]
+    if names := some(name for name in lost if name not in given):
+        cause = "pyinfra reads group_data/ only for an inventory that is a file"
+        if folders:
+            cause = f"there are no settings in {listed([*map(str, folders)])}"
+        raise ClusterError(
+            f"the cluster was deployed with other values of {names}, but {cause}",
+            "Run this in the project's folder, and with an inventory file. To return to a default,"
+            " set that value.",
+        )
 
 
 def _refuse_new_name(node: Node, own: Record) -> None:

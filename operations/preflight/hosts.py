@@ -5,12 +5,15 @@ import time
 from typing import NoReturn
 
 import gevent
+from gevent.pool import Pool
 from pyinfra import inventory, state
 from pyinfra.api import Host as Connection
 from pyinfra.api.exceptions import ConnectError
+from pyinfra.context import ctx_host
 
 from facts.host import HostIdentity
 from operations import run
+from operations.secrets import secrets_source
 from operations.util import connection, hanging, inventories, patches
 from operations.util.errors import report_errors
 from operations.util.reading import read
@@ -80,7 +83,8 @@ def _refuse_without_hosts() -> NoReturn:
 def _refuse_examples() -> None:
     """Refuse an inventory that was not filled in. With secrets, the cluster may really be there."""
     members = [inventory.get_host(each.name) for each in run.cluster().hosts]
-    secrets = store.source(os.environ, members[0].data.dict(), run.inventory_directory())
+    with ctx_host.use(members[0]):
+        secrets = secrets_source()
     exists = secrets.command or (os.access(secrets.path, os.F_OK) and not store.is_new(secrets))
     if not exists:
         logins = [each.data.get("ssh_hostname", each.name) for each in members]
@@ -95,7 +99,8 @@ def _connect(hosts: list[Connection], is_hasty: bool) -> None:
             connection.give_up(host, str(error))
 
     began = time.monotonic()
-    attempts = {gevent.spawn(attempt, host): host for host in hosts}
+    pool = Pool(state.config.PARALLEL)  # pyinfra's own is full while it runs a script
+    attempts = {pool.spawn(attempt, host): host for host in hosts}
     while waiting := [each for each in attempts if not each.dead]:
         is_late = is_hasty and 2 * sum(host.connected for host in hosts) >= len(hosts)
         seconds = max(LATE_SECONDS, time.monotonic() - began) if is_late else None

@@ -10,14 +10,20 @@ import socket
 import time
 from collections.abc import Sequence
 from datetime import UTC, datetime
+from typing import Any
 
-from pyinfra import host, logger
+from pyinfra import host, logger, state
 from pyinfra.api.exceptions import ConnectError
+from pyinfra.api.state import BaseStateCallback
+from typing_extensions import override
 
 from facts.lock import FILE, TAKEN, LockHolder
 from operations import run
 from operations.util import connection
+from operations.util.errors import report_errors
 from operations.util.reading import read
+from operations.util.screen import is_own_step
+from pgha import tasks
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.tasks import command
@@ -61,10 +67,30 @@ def take(leaving: Sequence[Host]) -> None:
                 f" it is lost, remove {FILE} on every etcd host.",
             )
     connection.on_reconnect(_take_again)
+    if tasks.own_script:
+        state.add_callback_handler(_AfterOwnReconnect())
     if missing:
         logger.warning(
             "could not lock a majority of the etcd hosts: make sure that no other run is active"
         )
+
+
+class _AfterOwnReconnect(BaseStateCallback):
+    """One of the user's steps, such as a reboot, may connect again without one of pgha's waits."""
+
+    def __init__(self) -> None:
+        self.lost: set[str] = set()
+
+    @override
+    def host_connect(self, state: Any, host: Any) -> None:  # type: ignore[override]
+        if host.executing_op_hash and is_own_step(host.executing_op_hash):
+            self.lost.add(host.name)
+
+    @override
+    def operation_host_success(self, *_: Any) -> None:  # type: ignore[override]
+        with report_errors():
+            if host.name in self.lost and _take_again():
+                self.lost.remove(host.name)
 
 
 def _take_again() -> bool:

@@ -28,6 +28,7 @@ from operations.util.screen import Screen, begin
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.hosts import Host
+from pgha.inventory import project_folder
 from pgha.safety import leader
 from pgha.tasks import ANY
 from pgha.tls import PATRONI_CURL
@@ -49,7 +50,7 @@ def enter(path: Path, task: str, confirms: bool) -> Cluster:
 
     os.environ["PYINFRA_PROGRESS"] = "off"
     state, config, screen = State(), Config(), Screen(sys.stderr, confirms)
-    state.cwd = str(path.parent)
+    state.cwd = str(project_folder.of(path))
     ctx_state.set(state)
     ctx_config.set(config)
     connection.configure(config)

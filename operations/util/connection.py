@@ -14,7 +14,7 @@ from pyinfra import host, inventory, state
 from pyinfra.api import Host
 
 import facts
-from operations.util import masking, patches, screen, ssh_master
+from operations.util import arguments, masking, patches, screen, ssh_master
 from operations.util.run_state import per_run
 from pgha import tasks
 from pgha.errors import ClusterError
@@ -24,11 +24,6 @@ T = TypeVar("T")
 ANSWER_SECONDS = 60
 # Runs that this one starts inherit it, so the user types it once.
 SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
-# These replace the configuration of a user's own script, which is for its own steps.
-AS_ROOT = {
-    "_sudo": True, "_sudo_user": "", "_use_sudo_login": False, "_su_user": "", "_doas": False,
-    "_dzdo": False, "_shell_executable": facts.SHELL, "_chdir": "", "_get_pty": False,
-}  # fmt: skip
 
 _after_reconnect: list[Callable[[], bool]] = []
 down = per_run(dict[str, str])
@@ -45,6 +40,7 @@ def configure(config: Any) -> None:
         config.SUDO, config.SHELL = True, facts.SHELL
         # Stop at the first failure: continuing with the other members could lose the quorum.
         config.FAIL_PERCENT = 0
+    arguments.enforce()
     patches.hide_tracebacks()
     patches.report_closed_connections()
     patches.remember_argument_types()
@@ -58,11 +54,6 @@ def configure(config: Any) -> None:
 def _protect_sudo_passwords() -> None:
     for each in inventory:
         patches.send_sudo_password(each)
-
-
-def arguments_of_reads() -> dict[str, Any]:
-    """Return the global arguments of a read. The host may be in one of the user's own steps."""
-    return AS_ROOT if tasks.own_script else {}
 
 
 def give_up(other: Host, reason: str) -> None:
@@ -139,15 +130,15 @@ def read(function: Callable[[], T], default: T) -> T:
         if not host.connected:
             return default
         keep_alive()
-    arguments: Any = host.current_op_global_arguments or {}
-    before = arguments.get("_ignore_errors", False)
-    arguments["_ignore_errors"] = True
+    in_force: Any = host.current_op_global_arguments or {}
+    before = in_force.get("_ignore_errors", False)
+    in_force["_ignore_errors"] = True
     try:
         with Timeout(ANSWER_SECONDS, False):
             if not was_lost or all(action() for action in _after_reconnect):
                 return function()
     finally:
-        arguments["_ignore_errors"] = before
+        in_force["_ignore_errors"] = before
     if transport := _transport():  # no answer, or an action has failed
         transport.close()
     return default

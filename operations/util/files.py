@@ -27,7 +27,7 @@ from typing_extensions import override
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState, FilesAndUnits, PathState, redacted
 from operations import Commands
-from operations.util import connection, reading
+from operations.util import reading
 from operations.util.errors import readable
 from operations.util.screen import say
 from pgha import PROJECT
@@ -139,10 +139,9 @@ def read(
             units={unit: known[unit] for unit in units},
         )
     began = time.monotonic()
-    current = host.get_fact(
-        FilesAndUnits, paths=paths, units=list(units), show=bool(state.config.DIFF),
-        **connection.arguments_of_reads(),
-    )  # fmt: skip
+    current = reading.get_fact(
+        host, FilesAndUnits, paths=paths, units=list(units), show=bool(state.config.DIFF)
+    )
     current = readable(current, ", ".join([*paths, *units]))
     remember(known, current, began)
     return current

@@ -20,10 +20,21 @@ DEFAULTS = PROJECT / "group_data" / "all.py"
 def cluster_of(inventory: Inventory) -> Cluster:
     """Return the cluster of an inventory; raises ClusterError for a mistake in it."""
     hosts = (
-        InventoryHost(member.name, frozenset(member.groups), _settings(member.data.dict()))
+        InventoryHost(member.name, frozenset(member.groups), _settings(data_of(member)))
         for member in members_first(inventory)
     )
     return build_cluster(hosts, _default_settings())
+
+
+def data_of(host: Host) -> dict[str, Any]:
+    """Return what the inventory and `--data` give to a host, without what a script has added."""
+    inventory = host.inventory
+    return {
+        **inventory.get_data(),
+        **host.group_data,
+        **host.host_data,
+        **inventory.get_override_data(),
+    }
 
 
 def members_first(hosts: Iterable[Host]) -> list[Host]:

@@ -10,7 +10,7 @@ from operations.util import inventories
 from pgha import secrets, sites
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.inventory import user_files
+from pgha.inventory import project_folder, user_files
 from pgha.secrets import Secrets, store
 from pgha.secrets.store import Source
 from pgha.tls import new_ca, utc_now
@@ -77,7 +77,7 @@ def _read(directory: Path) -> Folder:
     if not file.is_file():
         raise ClusterError(f"there is no {file}", "Name the folder of the other site.")
     user_files.check(file)
-    inventory = make_inventory_from_files(str(file), cwd=str(directory))
+    inventory = make_inventory_from_files(str(file), cwd=str(project_folder.of(file)))
     cluster = inventories.cluster_of(inventory)
     data = inventory.get_host(cluster.hosts[0].name).data.dict()
     source = store.source({}, data, directory)

@@ -59,7 +59,10 @@ NO_PADDING = b"\0"
 
 
 def after_inventory(action: Callable[[], object]) -> None:
-    """Call a function as soon as pyinfra has the inventory, before it connects."""
+    """Call a function as soon as pyinfra has the inventory, before it connects; or else now."""
+    if state.initialised:
+        action()
+        return
     complete = state.init
 
     def init(*arguments: Any, **options: Any) -> None:
@@ -67,6 +70,14 @@ def after_inventory(action: Callable[[], object]) -> None:
         action()
 
     vars(ctx_state.get())["init"] = init
+
+
+def after_failures(stops: Callable[[Callable[[], bool]], bool]) -> None:
+    """Let a function decide whether failed hosts end the run. It gets pyinfra's own question."""
+    ask = state.should_raise_failed_hosts or (lambda _: True)
+    state.should_raise_failed_hosts = lambda current: stops(partial(ask, current))
+    state.config.FAIL_PERCENT = 0
+    state.config.lock_current_state()  # otherwise, pyinfra resets it after the current script
 
 
 def hide_tracebacks() -> None:
@@ -274,3 +285,16 @@ def mask_debug_file(mask: Callable[[str], str]) -> None:
 
     describe = UnexpectedMixin.get_exception
     UnexpectedMixin.get_exception = lambda self: mask(describe(self))
+
+
+# --- what is only read ------------------------------------------------------------------------
+
+
+def arguments_in_force(host: Host) -> dict[str, Any]:
+    """Return the global arguments of the deploy that a host is in."""
+    return dict(host.current_deploy_kwargs or {})
+
+
+def operations_of(host: Host) -> list[str]:
+    """Return the identifiers of the operations that a host will run, in their order."""
+    return host.op_hash_order

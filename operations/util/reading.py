@@ -18,6 +18,7 @@ from pyinfra.api.exceptions import ConnectError
 
 from facts.together import Request, Together
 from operations.util import connection
+from operations.util.arguments import of_pgha
 from operations.util.run_state import per_run
 
 T = TypeVar("T")
@@ -80,8 +81,17 @@ def _read(source: Any, fact: type[FactBase[T]], fresh: bool, arguments: dict[str
     # What could not be read while the run was prepared is no reason for an operation to fail.
     if result is UNKNOWN or (result is None and state.is_executing):
         began = time.monotonic()
-        result = source.get_fact(fact, **connection.arguments_of_reads() | arguments)
+        result = get_fact(source, fact, **arguments)
         remember(source.name, {key: result}, began)
+    return result
+
+
+def get_fact(source: Any, fact: type[FactBase[T]], **arguments: Any) -> T:
+    """Read a host without the cache. It may be in one of the user's own steps."""
+    with of_pgha(source) as fixed:
+        if fixed and source.in_op:  # a wait lets its reads fail
+            del fixed["_ignore_errors"]
+        result: T = source.get_fact(fact, **fixed | arguments)
     return result
 
 
@@ -91,8 +101,7 @@ def read_together(requests: Sequence[Request], seconds: int = 0) -> list[Any] | 
     + seconds: a limit for each fact
     """
     began = time.monotonic()
-    as_root = connection.arguments_of_reads()
-    results = host.get_fact(Together, requests=requests, seconds=seconds, **as_root)
+    results = get_fact(host, Together, requests=requests, seconds=seconds)
     pairs = zip(requests, results or [], strict=False)
     known = {_key(*request): result for request, result in pairs if result is not None}
     remember(host.name, known, began)

@@ -1,8 +1,8 @@
 """Validate the hosts of an inventory: their groups, names and addresses."""
 
 import re
-from collections.abc import Iterable
-from difflib import get_close_matches
+from collections.abc import Iterable, Sequence
+from difflib import SequenceMatcher
 from ipaddress import AddressValueError, IPv4Address
 from itertools import combinations
 
@@ -25,18 +25,29 @@ def build_hosts(inventory: Iterable[InventoryHost]) -> tuple[Host, ...]:
     return members
 
 
-def is_in_cluster(host: InventoryHost) -> bool:
-    """Return whether a host is in one of the groups; raises ClusterError for a misspelled one."""
-    if host.groups & set(GROUPS):
-        return True
-    for group in sorted(host.groups):
-        if similar := get_close_matches(group.lower(), GROUPS, n=1, cutoff=0.7):
-            raise ClusterError(
-                f"{host.name} is in the group {group}, but in none of {', '.join(GROUPS)}",
-                f"Did you mean the group {similar[0]}? If the host is no part of the cluster, give"
-                " its group a less similar name.",
-            )
-    return False
+def in_cluster(inventory: Sequence[InventoryHost]) -> list[InventoryHost]:
+    """Return the hosts in pgha's groups; raises ClusterError for a misspelled group."""
+    members = [host for host in inventory if host.groups & set(GROUPS)]
+    used = {group for host in members for group in host.groups}
+    for host in inventory:
+        for group in sorted(host.groups - used):
+            if meant := _meant_group(group, used):
+                raise ClusterError(
+                    f"{host.name} is in the group {group}, but in none of {', '.join(GROUPS)}",
+                    f"Did you mean the group {meant}? If the host is no part of the cluster, give"
+                    " its group a less similar name.",
+                )
+    return members
+
+
+def _meant_group(name: str, used: set[str]) -> str:
+    """Return the group that a name was meant to be. A project may have a proxy or a monitor."""
+    for group in GROUPS:
+        similarity = SequenceMatcher(None, name.lower(), group).ratio()
+        is_missing = group not in used and similarity >= (0.7 if group in REQUIRED_GROUPS else 0.85)
+        if is_missing or similarity == 1:
+            return group
+    return ""
 
 
 def build_host(host: InventoryHost) -> Host:
@@ -48,8 +59,9 @@ def build_host(host: InventoryHost) -> Host:
             "Use letters from a to z, digits, dots, dashes and underscores.",
         )
     if not is_host_address(str(address)):
+        shown = "this data" if isinstance(address, dict | list) else repr(address)
         raise ClusterError(
-            f"the address of {host.name} cannot be {address!r}",
+            f"the address of {host.name} cannot be {shown}",
             "Set it to the IPv4 address that other hosts connect to:"
             f' ("{host.name}", {{"address": "192.0.2.11"}}).',
         )

@@ -7,12 +7,14 @@ from itertools import product
 from typing import Any
 
 from pgha.errors import ClusterError
-from pgha.settings import COMPONENTS, KNOWN_NAMES
+from pgha.settings import COMPONENTS, HOST_NAMES, KNOWN_NAMES
 from pgha.settings.options import Options
 from pgha.settings.parameters import COMMON
 from pgha.tasks import Task, command
 
 CONNECTORS = ("ssh_", "docker_", "vagrant_", "_")  # the data of pyinfra itself
+# The other prefixes of settings are ordinary words, such as cluster_ and tls_.
+PROGRAMS = ("etcd_", "haproxy_", "patroni_", "pgbackrest_", "pgbouncer_", "postgresql_")
 
 
 @dataclass(frozen=True)
@@ -31,18 +33,26 @@ def configured_by(group: str, hosts: Sequence[InventoryHost]) -> Sequence[Invent
 
 def check_settings(names: set[str]) -> None:
     """Refuse (ClusterError) names that look like misspelled settings; users may add other data."""
-    prefixes = tuple(model.prefix for model in COMPONENTS.values())
     for name in sorted(names - KNOWN_NAMES):
         if name in COMMON:
             raise ClusterError(
                 f"{name} is a parameter of PostgreSQL, not a setting",
                 f'Set postgresql_parameters = {{"{name}": …}} instead.',
             )
-        similar = get_close_matches(name, KNOWN_NAMES, n=1, cutoff=0.8)
-        if similar:
-            raise ClusterError(f"unknown setting {name}", f"Did you mean {similar[0]}?")
-        if name.startswith(prefixes):
+        if meant := _meant_setting(name):
+            raise ClusterError(f"unknown setting {name}", f"Did you mean {meant}?")
+        if name.startswith(PROGRAMS):
             raise ClusterError(f"unknown setting {name}", "See group_data/all.py for all settings.")
+
+
+def _meant_setting(name: str) -> str:
+    """Return the setting that a name misspells. ip_address and zones are other words."""
+    for setting in get_close_matches(name, KNOWN_NAMES - Options.model_fields.keys(), cutoff=0.8):
+        has_prefix = name.startswith(tuple(model.prefix for model in COMPONENTS.values()))
+        is_derived = setting in HOST_NAMES and setting in name
+        if has_prefix or (abs(len(name) - len(setting)) <= 2 and not is_derived):
+            return setting
+    return ""
 
 
 def refuse_misplaced(hosts: Sequence[InventoryHost], defaults: Mapping[str, Any]) -> None:
@@ -69,7 +79,7 @@ def check_data_names(task: Task, names: Iterable[str], has_own_steps: bool = Fal
     for name in names:
         if name in usable or name.startswith(CONNECTORS):
             continue
-        if has_own_steps and name not in KNOWN_NAMES:
+        if has_own_steps and not get_close_matches(name, own, cutoff=0.9):
             continue
         similar = get_close_matches(name, own, n=1) or get_close_matches(name, usable, n=1)
         options = f"Its options are {', '.join(own)}." if own else "It has no options."

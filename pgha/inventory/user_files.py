@@ -8,16 +8,29 @@ from pathlib import Path
 from typing import Any
 
 from pgha.errors import ClusterError
+from pgha.inventory import project_folder
 
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"
 
 
 def check(inventory: Path) -> None:
     """Refuse (ClusterError) a file that Python cannot read, and two addresses for one host."""
-    if inventory.suffix != ".py" or not inventory.is_file():
-        return  # pyinfra also accepts names of hosts
-    for path in (inventory, *sorted(inventory.parent.glob("group_data/*.py"))):
-        check_file(path)
+    check_files(inventory)
+    check_hosts(inventory)
+
+
+def check_files(inventory: Path) -> None:
+    if inventory.is_file():  # pyinfra also accepts names of hosts
+        folders = {inventory.parent.absolute(), project_folder.of(inventory)}
+        settings = (path for each in folders for path in each.glob("group_data/*.py"))
+        for path in (inventory, *sorted(settings)):
+            check_file(path)
+
+
+def check_hosts(inventory: Path) -> None:
+    """This runs the inventory."""
+    if not inventory.is_file():
+        return
     addresses: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
     for name, data in hosts(inventory):
         for key in {"address", "ssh_hostname"} & data.keys():

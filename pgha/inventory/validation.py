@@ -16,8 +16,8 @@ from pgha.hosts import Host
 from pgha.inventory import (
     build_hosts,
     dedicated,
+    in_cluster,
     is_host_address,
-    is_in_cluster,
     names,
     removal,
     zones,
@@ -44,7 +44,7 @@ def build_cluster(
 
     + defaults: finds settings of a component on hosts that do not have it
     """
-    inventory = [host for host in removal.remaining(hosts) if is_in_cluster(host)]
+    inventory = in_cluster([*removal.remaining(hosts)])
     for host in inventory:
         names.check_settings(set(host.data))
     members = build_hosts(inventory)
@@ -82,6 +82,14 @@ def read_options(data: Mapping[str, Any]) -> Options:
         return Options(**data)
     except ValidationError as error:
         raise _cluster_error(Options, error) from None
+
+
+def is_option(name: str, value: object) -> bool:
+    """Return whether an option can have a value. Otherwise, that is the user's own data."""
+    try:
+        return value is not None and bool(Options.model_validate({name: value}))
+    except ValidationError:
+        return False
 
 
 # --- settings ---------------------------------------------------------------------------------

@@ -8,9 +8,9 @@ from typing import Any
 import gevent
 import pytest
 from gevent.hub import Hub
-from pyinfra.api import Config, Inventory, State, StringCommand, connectors, util
+from pyinfra.api import Config, Host, Inventory, State, StringCommand, connectors, util
 from pyinfra.api.arguments import all_global_arguments
-from pyinfra.api.exceptions import ConnectError, DeployError
+from pyinfra.api.exceptions import ConnectError, DeployError, PyinfraError
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.util import CommandOutput
 from pyinfra.context import ctx_inventory, ctx_state
@@ -28,10 +28,21 @@ def state() -> Iterator[State]:
 
 def test_actions_run_in_their_order_when_the_inventory_is_known(state: State) -> None:
     seen = []
+    patches.after_inventory(lambda: seen.append(len(state.inventory)))  # it is known already
+    state.initialised = False
     patches.after_inventory(lambda: seen.append(len(state.inventory)))
     patches.after_inventory(lambda: seen.append(0))
     state.init(Inventory((["a", "b"], {})), Config())
-    assert seen == [2, 0]
+    assert seen == [1, 2, 0]
+
+
+def test_a_function_decides_about_failed_hosts_also_in_the_next_script(state: State) -> None:
+    state.config.lock_current_state()
+    patches.after_failures(lambda ask: ask())
+    state.config.reset_locked_state()
+    state.activate_host(state.inventory.get_host("db1"))
+    with pytest.raises(PyinfraError, match="Over 0%"):
+        state.fail_hosts({Host("db2", state.inventory, [])}, activated_count=2)
 
 
 def test_a_refusal_prints_no_traceback(

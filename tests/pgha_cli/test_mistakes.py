@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from pgha.secrets import store
-from pyinfra_pgha.scripts import CONFIG_LINE
+from tests.pyinfra_pgha.projects import CONFIG_LINE
 from tests.support.clusters import ROOT, SECRETS
 from tests.support.home import Home
 from tests.support.scripts import ENVIRONMENT

@@ -31,6 +31,7 @@ PASSWORD = SECRETS.role("app")
 class Project:
     def __init__(self, path: Path) -> None:
         self.path = path
+        self.applied: dict[str, object] = {}
         self.write("inventory.py", (ROOT / "tests/inventories/project.py").read_text())
         self.write("config.py", CONFIG_LINE)
         self.write("templates/env.j2", "DATABASE_URL={{ url }}\n")
@@ -44,8 +45,13 @@ class Project:
         inventory = (self.path / "inventory.py").read_text()
         self.write("inventory.py", inventory.replace("running as _running", "fake as _running"))
 
+    def deployed_with(self, **settings: object) -> None:
+        """Let the hosts have other settings than this run, which is what they have otherwise."""
+        self.applied = settings
+
     def environment(self, web: str = "@local", **state: object) -> dict[str, str]:
         own = {"PGHA_SIMULATION": json.dumps(state), "PGHA_WEB": web}
+        own["PGHA_APPLIED"] = json.dumps(self.applied)
         return os.environ | ENVIRONMENT | own | {"XDG_STATE_HOME": str(self.path / "state")}
 
     def pyinfra(self, steps: str, *arguments: str, **state) -> Run:
@@ -69,6 +75,7 @@ class Project:
             capture_output=True,
             text=True,
             timeout=120,
+            start_new_session=True,  # without a terminal, passwords come from stdin
         )
         return Run(done.returncode, done.stdout, done.stderr)
 

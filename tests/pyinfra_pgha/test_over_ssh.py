@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from pgha.secrets import store
-from pyinfra_pgha.scripts import CONFIG_LINE
+from tests.pyinfra_pgha.projects import CONFIG_LINE
 from tests.support import command_line, sshd
 from tests.support.clusters import ROOT, SECRETS
 from tests.support.scripts import ENVIRONMENT, Run

@@ -1,14 +1,12 @@
 """A user's own project, with stock pyinfra and with `pgha`, on the simulated cluster."""
 
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 import yaml
 
-from tests.pyinfra_pgha.projects import APP, CALL, CONFIG_LINE, HEAD, PASSWORD, assert_refused
+from tests.pyinfra_pgha.projects import APP, CALL, CONFIG_LINE, PASSWORD, assert_refused
 from tests.support import command_line
 from tests.support.clusters import ROOT, SECRETS
 from tests.support.home import Home
@@ -203,24 +201,10 @@ def test_the_end_of_a_failed_task_looks_at_no_other_host(project):
 
 
 def test_pgha_leaves_out_a_script_that_does_not_call_it(project):
-    run = project.pgha(f"open('ran', 'w')\n# {CALL}", "deploy", "-y")
+    run = project.pgha("server.shell('touch ran')", "deploy", "-y")
+    assert "This deploy made" in run.stdout
     assert (run.code, "so it is left out" in run.stderr) == (0, True)
     assert not (project.path / "ran").exists()
-
-
-def test_an_own_package_with_one_of_our_names_matters_only_beside_pgha(project):
-    """A process of its own, which has imported none of our modules."""
-
-    def pyinfra(steps):
-        project.write("deploy.py", HEAD + steps)
-        words = [str(Path(sys.executable).with_name("pyinfra")), "@local", "deploy.py", "-y"]
-        done = subprocess.run(words, cwd=project.path, capture_output=True, text=True)
-        return Run(done.returncode, done.stdout, done.stderr)
-
-    project.write("operations/nginx.py", "print('our nginx')")
-    project.write("operations/__init__.py", "")
-    assert pyinfra("from operations import nginx").stdout == "our nginx\n"
-    assert_refused(pyinfra(CALL), "this project has a module named operations")
 
 
 # --- pgha new ---------------------------------------------------------------------------------

@@ -24,7 +24,7 @@ SELECT format('SELECT %L WHERE NOT EXISTS (SELECT FROM %s WHERE %I::text ~ %L)',
 FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
 WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r'
     AND atttypid = ANY (ARRAY['name', 'text', 'text[]']::regtype[]) \\gexec
-"""  # noqa: S608
+"""
 # The columns of the catalogs that can have no bait.
 WITHOUT_BAIT = {
     "Only a superuser writes them": """
@@ -79,5 +79,5 @@ def fill(sql: Sql, folder: str) -> list[str]:
             \\connect -reuse-previous=on {dbname(name)}
             SET bait.options = :'options';
             {SCRIPT}
-        """)  # noqa: S608
+        """)
     return names

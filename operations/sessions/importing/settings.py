@@ -33,8 +33,8 @@ def show_missing(move: Move) -> None:
     if not (move.state.is_dump or move.primary.cluster.has_logical_replication):
         entries["postgresql_parameters"] = {"wal_level": "logical"}  # for the way back
     if entries:
-        file = run.inventory_directory() / "group_data" / "all.py"
-        own = runpy.run_path(str(file)) if file.exists() else {}
+        files = [each / "all.py" for each in run.settings_folders() if (each / "all.py").exists()]
+        own = runpy.run_path(str(files[-1])) if files else {}
         click.echo("\nAdd this to the end of group_data/all.py, and run `pgha deploy`:\n")
         click.echo(statements(entries, own))  # not indented: Python would refuse the pasted lines
     show("Passwords:", _of_passwords(entries.get("postgresql_roles", {}), passwords))

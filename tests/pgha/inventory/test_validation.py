@@ -117,9 +117,9 @@ INVALID: dict[str, tuple[dict[str, Any], Sequence[str], str]] = {
         "1 to 65535",
     ),
     "misspelled_group": (
-        {"groups": {"node4": ["postgre", "docker"]}},
-        ["node4 is in the group postgre, but in none of etcd, postgres"],
-        "Did you mean the group postgres?",
+        {"groups": {"node4": ["monitorng", "docker"]}},
+        ["node4 is in the group monitorng, but in none of etcd, postgres"],
+        "Did you mean the group monitoring?",
     ),
     "group_in_upper_case": (
         {"groups": {"node4": ["ETCD"]}},
