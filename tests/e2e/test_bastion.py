@@ -10,6 +10,7 @@ from tests.e2e.support.folder import Folder
 from tests.testbed.hosts import known_hosts, ssh_key
 
 pytestmark = pytest.mark.long
+PASSWORD = "a 'secret' $word"
 
 
 def test_a_cluster_behind_a_bastion(tmp_path: Path) -> None:
@@ -30,3 +31,14 @@ def test_a_cluster_behind_a_bastion(tmp_path: Path) -> None:
     output = folder.run(f"ssh-agent sh -c 'ssh-add {ssh_key(bed.NAME)} && {commands}'")
     assert "checks passed" in output
     assert "6007" in output
+
+    # The host gets the inventory's password. The bastion still needs the agent's key.
+    passwords = "printf 'PasswordAuthentication yes\\nPubkeyAuthentication no\\n'"
+    bed.on("node1", "chpasswd", stdin=f"deploy:{PASSWORD}")
+    bed.on("node1", f"{passwords} >/etc/ssh/sshd_config.d/00-a.conf && systemctl reload ssh")
+    commands = "pgha status && echo SELECT 6001 + 6 | pgha psql"
+    with_agent = f"ssh-agent sh -c 'ssh-add {ssh_key(bed.NAME)} && {commands}'"
+    assert "Permission denied" in folder.refused(with_agent)
+    login["ssh_password"] = PASSWORD
+    folder.inventory.write_text(f"postgres = etcd = haproxy = pgbackrest = [('node1', {login})]\n")
+    assert "6007" in folder.run(with_agent)

@@ -5,6 +5,7 @@ import pty
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
@@ -84,3 +85,33 @@ def test_a_deploy_writes_files_and_keeps_the_password_out_of_command_lines() -> 
 
 def test_a_wrong_password_is_named() -> None:
     assert "did not accept" in pgha(*CLUSTER, "status", status=1, PGHA_SUDO_PASSWORD="wrong")
+
+
+OWN_STEPS = """\
+from pyinfra.operations import server
+from pyinfra_pgha import deploy_cluster
+
+# Each step fails if the password is in its environment, or in any command line.
+NOWHERE = "! { env; cat /proc/[0-9]*/cmdline; } 2>/dev/null | grep -a '[$]word'"
+server.shell(["id -un | grep -x root", NOWHERE], _sudo=True, _use_sudo_login=True)
+server.shell(["printenv SSH_CLIENT", NOWHERE], _sudo=True, _preserve_sudo_env=True)
+server.shell(["id -un | grep -x deploy", NOWHERE], _sudo=True, _su_user="deploy")
+deploy_cluster()
+"""
+
+
+def test_each_host_gets_the_password_of_its_data_also_in_own_steps(tmp_path: Path) -> None:
+    (tmp_path / "group_data").mkdir()
+    settings = (bed.ROOT / "inventories/group_data/docker.py").read_text()
+    (tmp_path / "group_data/all.py").write_text(f"{settings}\n_sudo_password = {PASSWORD!r}\n")
+    (tmp_path / "config.py").write_text("import pyinfra_pgha.configure\n")
+    (tmp_path / "deploy.py").write_text(OWN_STEPS)
+    (tmp_path / "inventory.py").write_text(
+        "from inventories.docker import *\npgbackrest[0][1]['_sudo_password'] = 'another $word'\n"
+    )
+    bed.on("pgbackrest", "chpasswd", stdin="deploy:another $word")
+    try:
+        pgha("deploy", "-y", "--phases", "haproxy", folder=tmp_path)
+        assert "btree" in pgha("psql", "-Atc", "TABLE pg_am", folder=tmp_path)
+    finally:
+        bed.on("pgbackrest", "chpasswd", stdin=f"deploy:{PASSWORD}")
