@@ -3,9 +3,7 @@
 Only OpenSSH reads its configuration, keys and known hosts. pgha adds what the inventory says.
 """
 
-import os
 import re
-import subprocess
 from collections import defaultdict
 from functools import cache
 from pathlib import Path
@@ -13,7 +11,7 @@ from typing import Any
 
 from pyinfra.api import Host
 
-from operations.util import ssh_keys
+from operations.util import spawning, ssh_keys
 from pgha.errors import ClusterError
 
 CONNECT_SECONDS = 5
@@ -89,16 +87,14 @@ def configuration(host: Host) -> dict[str, str]:
 @cache
 def configuration_for(*destination: str) -> dict[str, str]:
     """Return the options that ssh uses, by their names in lower case. Each value has a line."""
-    done = subprocess.run(
-        ["ssh", "-T", "-G", *destination], stdin=subprocess.DEVNULL, capture_output=True
-    )
+    done = spawning.run("ssh", "-T", "-G", *destination)
     if done.returncode:
         raise ClusterError(
-            f"ssh cannot use its configuration: {'; '.join(os.fsdecode(done.stderr).splitlines())}",
+            f"ssh cannot use its configuration: {'; '.join(done.stderr.splitlines())}",
             f"Correct it, until `ssh -G {destination[-1]}` works.",
         )
     values = defaultdict[str, list[str]](list)
-    for line in os.fsdecode(done.stdout).splitlines():
+    for line in done.stdout.splitlines():
         name, _, value = line.partition(" ")
         values[name].append(value)
     return {name: "\n".join(lines) for name, lines in values.items()}

@@ -2,14 +2,13 @@
 
 import hashlib
 import os
-import subprocess
 from functools import cache
 from getpass import getpass
 from pathlib import Path
 
 from gevent.lock import Semaphore
 
-from operations.util import screen
+from operations.util import screen, spawning
 from pgha.errors import ClusterError
 
 ASKPASS = Path(__file__).with_name("ssh_askpass")
@@ -35,12 +34,12 @@ def of_agent(configuration: dict[str, str], option: str = "-L") -> list[str]:
     """Return the public keys in the agent of a configuration; with -l, their fingerprints."""
     agent = configuration.get("identityagent", "SSH_AUTH_SOCK")
     path = os.path.expandvars("$SSH_AUTH_SOCK" if agent == "SSH_AUTH_SOCK" else agent)
-    done = _run("env", f"SSH_AUTH_SOCK={path}", "ssh-add", option)
+    done = spawning.run("env", f"SSH_AUTH_SOCK={path}", "ssh-add", option)
     return [] if done.returncode else done.stdout.splitlines()
 
 
 def in_agent(path: Path, configuration: dict[str, str]) -> bool:
-    fingerprint = _run("ssh-keygen", "-lf", path).stdout.split()[1:2]
+    fingerprint = spawning.run("ssh-keygen", "-lf", str(path)).stdout.split()[1:2]
     return any(key.split()[1:2] == fingerprint for key in of_agent(configuration, "-l"))
 
 
@@ -51,7 +50,7 @@ def is_encrypted(path: Path) -> bool:
 
 @cache
 def _error_without_passphrase(path: Path) -> str:
-    return _run("ssh-keygen", "-y", "-P", "", "-f", path).stderr.rpartition(": ")[2]
+    return spawning.run("ssh-keygen", "-y", "-P", "", "-f", str(path)).stderr.rpartition(": ")[2]
 
 
 def unlock(paths: list[Path], given: str) -> str:
@@ -75,7 +74,8 @@ def _ask(path: Path) -> str:
 
 @cache
 def _opens(path: Path, passphrase: str) -> bool:
-    return _run(*askpass(passphrase), "ssh-keygen", "-yf", path).returncode == 0
+    words = [*askpass(passphrase), "ssh-keygen", "-yf", str(path)]
+    return spawning.run(*words, has_terminal=False).returncode == 0
 
 
 def public_file(key: str) -> Path:
@@ -86,13 +86,3 @@ def public_file(key: str) -> Path:
     if not path.exists():
         path.write_text(f"{key}\n", encoding="utf-8")
     return path
-
-
-def _run(*words: str | Path) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run(
-        words,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        errors="replace",
-        start_new_session=True,
-    )

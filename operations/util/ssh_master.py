@@ -6,7 +6,6 @@ ssh runs as the master of a shared connection. paramiko provides only the channe
 import os
 import shutil
 import socket
-import subprocess
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile, gettempdir
@@ -16,7 +15,7 @@ import gevent
 from gevent.lock import Semaphore
 from pyinfra.api import Host
 
-from operations.util import ssh, ssh_keys
+from operations.util import spawning, ssh, ssh_keys
 from operations.util.errors import report_errors
 
 AUTHENTICATION_SECONDS = 30
@@ -97,23 +96,22 @@ def _start(host: Host) -> tuple[socket.socket, IO[bytes]]:
     with TemporaryDirectory(dir=parent) as folder, TemporaryFile() as stderr, ExitStack() as undo:
         path = Path(folder, "ssh")
         words = ssh.login(host, options, "-N", "-S", str(path))
-        process: Any = subprocess.Popen(
-            ["sh", "-c", WHILE_STDIN_IS_OPEN, "sh", *words],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.DEVNULL,
-            stderr=stderr,
-            start_new_session=words[0] != "ssh",  # with SSH_ASKPASS
-        )
-        undo.callback(process.stdin.close)
+        reading, writing = os.pipe()
+        lifeline = undo.enter_context(os.fdopen(writing, "wb"))
+        with os.fdopen(reading, "rb") as stdin:
+            process = spawning.start(
+                ["sh", "-c", WHILE_STDIN_IS_OPEN, "sh", *words],
+                (stdin, stderr, stderr),
+                has_terminal=words[0] == "ssh",  # not with SSH_ASKPASS
+            )
         control = undo.enter_context(socket.socket(socket.AF_UNIX))
         with gevent.Timeout(seconds, too_late):
             while control.connect_ex(str(path)):  # ssh listens after the login
-                if process.poll() is not None:
-                    stderr.seek(0)
-                    raise ConnectionError(stderr.read())
+                if os.waitpid(process, os.WNOHANG)[0]:
+                    raise ConnectionError(spawning.content(stderr))
                 gevent.sleep(0.005)
         undo.pop_all()
-        return control, process.stdin
+        return control, lifeline
 
 
 def _options(host: Host) -> dict[str, Any]:
