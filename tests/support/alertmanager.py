@@ -36,22 +36,35 @@ def first_lines(kind: str, alerts: Sequence[dict[str, Any]], folder: Path) -> li
     """Return the first line of each notification for alerts that fire together."""
     lines = list[str]()
     with _receiver(kind, lines) as port, _alertmanager(_local(kind, port), folder) as api:
-        # Nothing is sent until Alertmanager has compared all alerts, which it does in their order.
+        # Nothing is sent until Alertmanager has compared all alerts.
         everything = [{"name": "alertname", "value": ".+", "isRegex": True}]
         silence = {"matchers": everything, "createdBy": "test", "comment": "test"}
         times = {"startsAt": "2000-01-01T00:00:00Z", "endsAt": FOREVER}
         silenced = _call(f"{api}/silences", silence | times)
-        pair = [_alert("marker", "NoPrimary"), _alert("marker", "Part", part_of="NoPrimary")]
-        for batch in (alerts, pair):
-            _call(f"{api}/alerts", [each | {"endsAt": FOREVER} for each in batch])
-        marker = f"{api}/alerts?filter=alertname%3DPart"
-        wait_until("the inhibitions", lambda: _call(marker)[0]["status"]["inhibitedBy"])
+        _post(api, alerts)
         _call(f"{api}/silence/{silenced['silenceID']}", method="DELETE")
         # Each group has had its turn when new alerts have waited for longer than its interval.
         for name in ("Second", "Third"):
             _call(f"{api}/alerts", [_alert(name, name)])
             wait_until(LAST, lambda line=f"{LAST} ({name})": line in lines)  # type: ignore[misc]
     return sorted(line for line in lines if not line.startswith(LAST))
+
+
+def not_held_back(alerts: Sequence[dict[str, str]], folder: Path) -> list[dict[str, str]]:
+    """Return the labels of those alerts that no other one inhibits."""
+    config = documented("pagerduty") | {"route": {"receiver": "none"}}
+    with _alertmanager(config | {"receivers": [{"name": "none"}]}, folder) as api:
+        _post(api, [{"labels": each} for each in alerts])
+        return [each["labels"] for each in _call(f"{api}/alerts?inhibited=false")]
+
+
+def _post(api: str, alerts: Sequence[dict[str, Any]]) -> None:
+    """Let alerts fire, and wait until Alertmanager has compared them, which it does in order."""
+    pair = [_alert("marker", "NoPrimary"), _alert("marker", "Part", part_of="NoPrimary")]
+    for batch in (alerts, pair):
+        _call(f"{api}/alerts", [each | {"endsAt": FOREVER} for each in batch])
+    marker = f"{api}/alerts?filter=alertname%3DPart"
+    wait_until("the inhibitions", lambda: _call(marker)[0]["status"]["inhibitedBy"])
 
 
 def _alert(cluster: str, name: str, **labels: str) -> dict[str, Any]:

@@ -16,15 +16,23 @@ from tests.support.alerts import PROMTOOL
 
 STEP, BEFORE = 15, 300  # seconds between samples, and before the fault
 DISK = {"mountpoint": "/data", "fstype": "ext4"}
+Labels = dict[str, str]
 Value = float | Callable[[int], float] | None
 
 
 class Metrics:
-    """Those of a healthy cluster, whose first member is the primary. Faults happen at time 0."""
+    """Those of a healthy cluster, whose first member is the primary. Faults happen at time 0.
 
-    def __init__(self, cluster: Cluster, minutes: int) -> None:
+    + start: moves the faults that are injected from now on
+    + roles, lost: the state after the faults so far
+    """
+
+    def __init__(self, cluster: Cluster, minutes: int, step: int = STEP) -> None:
         self.cluster = cluster
-        self.times = range(-BEFORE, minutes * 60 + 1, STEP)
+        self.times = range(-BEFORE, minutes * 60 + 1, step)
+        self.start = 0
+        self.roles = dict[str, str]()
+        self.lost = set[str]()
         self.members = [each.name for each in cluster.postgres_members]
         self.series = defaultdict[tuple[str, str, str], dict[int, float | None]](dict)
         for job, hosts in server.targets(cluster).items():
@@ -43,15 +51,22 @@ class Metrics:
             for stage in STAGES if self.members[1:] else ():
                 self.set("pgha_failover_ready", host, 1, stage=stage)
 
+    @property
+    def primary(self) -> str:
+        return next((name for name, role in self.roles.items() if role == "primary"), "")
+
     def set(self, name: str, host: str, value: Value, at: int = -BEFORE, /, **labels: str) -> None:
-        """Give a series a value from a time on; None ends it."""
+        """Give a series a value from a time on; None ends it. A lost host reports nothing."""
+        if host in self.lost:
+            return
         labels |= {"cluster": self.cluster.general.name, "host": host, "instance": host}
         text = ", ".join(f"{key}={json.dumps(labels[key])}" for key in sorted(labels))
-        for time in (each for each in self.times if each >= at):
+        for time in (each for each in self.times if each >= self.start + at):
             self.series[name, host, text][time] = value(time) if callable(value) else value
 
     def role(self, host: str, role: str, at: int) -> None:
         """Let a member be primary, streaming, waiting or stopped."""
+        self.roles[host] = role
         self.set("patroni_primary", host, role == "primary", at)
         self.set("patroni_postgres_running", host, role != "stopped", at)
         self.set("patroni_postgres_streaming", host, role == "streaming", at)
@@ -68,8 +83,10 @@ class Metrics:
         for (name, host, labels), values in self.series.items():
             is_fast = name.startswith("patroni") or 'job="patroni"' in labels
             for time in self.times if host == lost else ():
-                if time >= (0 if is_fast else 30):
+                if time >= self.start + (0 if is_fast else 30):
                     values[time] = 0 if name == "up" else None
+        self.lost.add(lost)
+        self.roles.pop(lost, None)
 
     def for_promtool(self) -> list[dict[str, str]]:
         return [
@@ -124,9 +141,27 @@ def alerts(clusters: Sequence[Metrics], rules: str, folder: Path) -> list[Alert]
     ]
 
 
+def firing_at_the_end(cases: Sequence[Metrics], rules: str, folder: Path) -> list[list[Labels]]:
+    """Return the alerts of each case. To be quick, the rules are also evaluated only half-way."""
+    (folder / "rules.yml").write_text(rules)
+    times = cases[0].times
+    duration = BEFORE + times[-1]
+    # Each case has to fail, so that promtool prints its result.
+    query = 'ALERTS{alertstate="firing"} or vector(0)'
+    check = {"expr": query, "eval_time": f"{duration}s"}
+    tests = [{"input_series": each.for_promtool(), "promql_expr_test": [check]} for each in cases]
+    results = re.findall(r"got: (.*)", output := _run(folder, tests, times.step, duration // 2))
+    assert len(results) == len(cases), output
+    return [[*map(_labels, re.findall(r'\{\w.*?"\}', line))] for line in results]
+
+
 def _test(folder: Path, series: list[dict[str, str]], **checks: Any) -> str:
-    test = {"interval": f"{STEP}s", "input_series": series, **checks}
-    document = {"rule_files": ["rules.yml"], "evaluation_interval": f"{STEP}s", "tests": [test]}
+    return _run(folder, [{"input_series": series, **checks}], STEP, STEP)
+
+
+def _run(folder: Path, tests: Sequence[dict[str, Any]], step: int, interval: int) -> str:
+    tests = [{"interval": f"{step}s", **test} for test in tests]
+    document = {"rule_files": ["rules.yml"], "evaluation_interval": f"{interval}s", "tests": tests}
     (folder / "test.yml").write_text(json.dumps(document))
     command = [str(PROMTOOL), "test", "rules", str(folder / "test.yml")]
     return subprocess.run(
@@ -136,4 +171,4 @@ def _test(folder: Path, series: list[dict[str, str]], **checks: Any) -> str:
 
 def _labels(text: str) -> dict[str, str]:
     pairs = sorted(re.findall(r'(\w+)=("(?:[^"\\]|\\.)*")', text))
-    return {key: json.loads(value) for key, value in pairs if key != "alertstate"}
+    return {key: json.loads(value) for key, value in pairs if key not in ("alertstate", "__name__")}

@@ -3,136 +3,43 @@
 Each case is a cluster of its own, and all of them share one Alertmanager.
 """
 
-from collections.abc import Callable
-from itertools import chain
+import re
+from collections.abc import Sequence
+from itertools import chain, permutations
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
+import yaml
 
-from agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
 from operations.monitoring import server
 from pgha import alert_rules
-from pgha.inventory import slot_name
+from pgha.cluster import Cluster
+from tests.e2e.support import sampling
 from tests.support import alertmanager, outages
+from tests.support.alert_faults import (
+    BLOCKED,
+    NO_REPOSITORY,
+    Fault,
+    almost_full,
+    becomes,
+    every_fault,
+    failed_check,
+    full,
+    lose_repository,
+    lost,
+    no_candidate,
+    refused_login,
+    stopped,
+)
 from tests.support.clusters import WITH_BUCKET, cluster_with
-from tests.support.outages import DISK, Alert, Metrics
+from tests.support.outages import DISK, Alert, Labels, Metrics
 
 pytestmark = pytest.mark.slow
 
-Fault = Callable[[Metrics], None]
 KINDS = ("email", "slack", "pagerduty")
-NO_REPOSITORY = "it cannot reach a repository: unable to connect"
 FULL = "/data on {} is full"
 ALMOST_FULL = "/data on {} has less than 5 % left"
-BLOCKED = "node2 may lack commits"
-
-
-def lose_etcd(m: Metrics, lost: str) -> None:
-    """Let the members report what the next failover lacks without the etcd on a host."""
-    etcd = [each.name for each in m.cluster.etcd_members]
-    for member in sorted({*m.members} - {lost}) if lost in etcd and m.members[1:] else ():
-        m.lacks(member, Unmet("quorum", TAKE_OVER, "etcd needs the primary's host"))
-        if len(etcd) == 1:
-            m.lacks(member, Unmet("etcd", TAKE_OVER, "Patroni gets no answer from etcd"), 45)
-            m.set("patroni_failsafe_mode_is_active", member, member == "node1", 15)
-
-
-def lose_member(m: Metrics, lost: str, successor: str) -> None:
-    """Let the others continue without a member. Without a successor, there is no primary."""
-    others = [each for each in m.members if each != lost]
-    for member in others:
-        is_primary = member == successor
-        m.role(member, "primary" if is_primary else "streaming" if successor else "waiting", 15)
-    if successor:
-        m.set("pg_settings_max_slot_wal_keep_size_bytes", successor, 4e9)
-        m.set("pg_replication_slots_pg_wal_lsn_diff", successor, 3e9, 60, slot_name=slot_name(lost))
-    for proxy in (each.name for each in m.cluster.haproxy_hosts):
-        m.set("haproxy_backend_active_servers", proxy, bool(successor), 0, proxy="primary_now")
-        replicas = len(others[1:]) if successor else 0
-        m.set("haproxy_backend_active_servers", proxy, replicas, 0, proxy="ro_replicas")
-    if others and not successor:
-        m.set("pgha_gate_blocked", others[0], 1, 0, reason=BLOCKED)
-        m.set("pgha_member_hangs", others[0], 1, 30, member=lost, cause="it does not answer")
-
-
-def lose_repository(m: Metrics, checker: str = "pgbackrest") -> None:
-    """The primary is the last to notice."""
-    for member in m.members if m.members[1:] else ():
-        m.lacks(member, Unmet("archive", ARCHIVE, NO_REPOSITORY), 75 if member == "node1" else 0)
-    for member in m.members if m.cluster.archives_on_replicas else ["node1"]:
-        m.set("pg_stat_archiver_failed_count", member, lambda time: time // 60 + 1, 0)
-        m.set("pgha_wal_free_bytes", member, 5e10)
-        m.set("pgha_archive_backlog_bytes", member, 1e9, 0)
-        m.set("pgha_archive_backlog_seconds", member, lambda time: time, 0)
-    for check, at in {"archive": 60, **({"verify": 120} if m.members[1:] else {})}.items():
-        m.set("pgha_check_finished_timestamp_seconds", checker, at, at, check=check)
-        m.set("pgha_check_success", checker, 0, at, check=check)
-    for unit in ("pgha-check@archive.service", "pgbackrest-backup@diff.service"):
-        m.set("node_systemd_unit_state", checker, 1, 60, name=unit, state="failed")
-
-
-def lost(host: str, successor: str = "node1") -> Fault:
-    def inject(m: Metrics) -> None:
-        lose_etcd(m, host)
-        if host in m.members:
-            lose_member(m, host, successor)
-        if m.cluster.host(host).is_repository:
-            lose_repository(m, host)
-        m.lose(host)
-
-    return inject
-
-
-def full(host: str, successor: str = "node1") -> Fault:
-    def inject(m: Metrics) -> None:
-        m.set("node_filesystem_avail_bytes", host, 8e6, 15, **DISK)
-        if m.cluster.host(host).is_repository:
-            lose_repository(m)
-            return
-        if m.cluster.host(host).is_etcd:
-            m.set("up", host, 0, 15, job="etcd")
-            m.set("node_systemd_unit_state", host, 1, 15, name="etcd.service", state="failed")
-            lose_etcd(m, host)
-        if host in m.members:
-            lose_member(m, host, successor)
-            m.role(host, "stopped", 15)
-            m.set("pgha_member_hangs", host, 1, 15, member=host, cause="its disk is full")
-            m.set("pgha_finding", host, 1, 15, kind="resource", level="warning")
-            m.set("pgha_findings_timestamp_seconds", host, 0, 15)
-            m.lacks(host, Unmet("space", TAKE_OVER, "less than 64 MiB of its disk are free"), 15)
-
-    return inject
-
-
-def almost_full(host: str) -> Fault:
-    return lambda m: m.set("node_filesystem_avail_bytes", host, 4e9, 0, **DISK)
-
-
-def lost_bucket(m: Metrics) -> None:
-    lose_repository(m, checker="node1")
-
-
-def refused_login(m: Metrics) -> None:
-    m.set("pgha_finding", "node1", 1, 0, kind="login", level="failed", subject="app")
-
-
-def no_candidate(m: Metrics) -> None:
-    for member in ("node2", "node3"):
-        m.lacks(member, Unmet("tags", TAKE_OVER, "Patroni has the tag nofailover"))
-
-
-def damaged_backup(m: Metrics) -> None:
-    m.set("pgha_check_finished_timestamp_seconds", "pgbackrest", 0, 0, check="verify")
-    m.set("pgha_check_success", "pgbackrest", 0, 0, check="verify")
-
-
-def becomes(host: str, role: str) -> Fault:
-    return lambda m: m.role(host, role, 180)
-
-
-def stopped(host: str, job: str) -> Fault:
-    return lambda m: m.set("up", host, 0, 0, job=job)
 
 
 class Case(NamedTuple):
@@ -158,30 +65,34 @@ SHARED = groups(node1=ALL, node2=ALL, node3=ALL, haproxy=())
 ON_REPOSITORY = groups(node3=("postgres",), pgbackrest=("pgbackrest", "etcd"))
 NOT_ARCHIVED = f"node1 cannot archive WAL: {NO_REPOSITORY}"
 ONE_FAULT = {
-    "primary": Case({}, [lost("node1", "node2")], ["node1 does not answer"]),
+    "primary": Case({}, [lost("node1")], ["node1 does not answer"]),
     "replica": Case({}, [lost("node3")], ["node3 does not answer"]),
     "last-replica": Case(TWO, [lost("node2")], ["node2 does not answer"]),
     "etcd": Case(TWO, [lost("node3")], ["node3 does not answer"]),
     "only-etcd": Case(OWN_ETCD, [lost("node4")], ["node4 does not answer"]),
     "haproxy": Case({}, [lost("haproxy")], ["haproxy does not answer"]),
-    "shared": Case(SHARED, [lost("node1", "node2")], ["node1 does not answer"]),
+    "shared": Case(SHARED, [lost("node1")], ["node1 does not answer"]),
     "repository-host": Case({}, [lost("pgbackrest")], ["pgbackrest does not answer"]),
     "repository-etcd": Case(ON_REPOSITORY, [lost("pgbackrest")], ["pgbackrest does not answer"]),
     "no-failover": Case(
-        {}, [lost("node1", "")], [f"node1 does not answer. No member is the primary: {BLOCKED}"]
+        {},
+        [lost("node1", fails_over=False)],
+        [f"node1 does not answer. No member is the primary: {BLOCKED}"],
     ),
     "only-member": Case(
-        ONE, [lost("node1", "")], ["node1 does not answer. No member is the primary"]
+        ONE, [lost("node1", fails_over=False)], ["node1 does not answer. No member is the primary"]
     ),
-    "full-primary": Case({}, [full("node1", "node2")], [FULL.format("node1")], minutes=22),
+    "full-primary": Case({}, [full("node1")], [FULL.format("node1")], minutes=22),
     "full-last-replica": Case(TWO, [full("node2")], [FULL.format("node2")]),
     "full-etcd": Case(TWO, [full("node3")], [FULL.format("node3")]),
     "full-repository": Case({}, [full("pgbackrest")], [FULL.format("pgbackrest")]),
     "full-only-member": Case(
-        ONE, [full("node1", "")], [f"{FULL.format('node1')}. No member is the primary"]
+        ONE,
+        [full("node1", fails_over=False)],
+        [f"{FULL.format('node1')}. No member is the primary"],
     ),
     "repository": Case({}, [lose_repository], [NOT_ARCHIVED]),
-    "bucket": Case(WITH_BUCKET, [lost_bucket], [NOT_ARCHIVED], minutes=36),
+    "bucket": Case(WITH_BUCKET, [lose_repository], [NOT_ARCHIVED], minutes=36),
     "async": Case({"cluster_durability": "async"}, [lose_repository], [NOT_ARCHIVED]),
     "repository-of-one": Case(ONE, [lose_repository], ["node1 cannot archive WAL"], minutes=13),
 }
@@ -216,7 +127,7 @@ TWO_FAULTS = {
         [ALMOST_FULL.format("node3"), "PostgreSQL on node3 does not run"],
     ),
     "and-damage": Case(
-        {}, [almost_full("pgbackrest"), damaged_backup],
+        {}, [almost_full("pgbackrest"), failed_check("verify")],
         [ALMOST_FULL.format("pgbackrest"),
          "The backup check pgha-check@verify on pgbackrest has failed"],
     ),
@@ -225,6 +136,10 @@ TWO_FAULTS = {
         [ALMOST_FULL.format("node2"), "The next failover would not work",
          "There is no synchronous standby"],
         ("node2 receives no changes from the primary",),
+    ),
+    "and-etcd": Case(
+        {}, [stopped("node3", "etcd"), stopped("haproxy", "haproxy")],
+        ["etcd on node3 does not answer", "haproxy on haproxy does not answer"],
     ),
     "and-proxy": Case(
         {}, [full("haproxy"), stopped("haproxy", "haproxy"), stopped("haproxy", "pgbouncer")],
@@ -327,3 +242,74 @@ def test_temporary_files_may_fill_a_disk_for_some_minutes(seconds, alerts, tmp_p
     m.set("node_filesystem_avail_bytes", "node1", 5e10, seconds, **DISK)
     fired = outages.alerts([m], server.alerts(m.cluster), tmp_path)
     assert [each.labels["alertname"] for each in fired] == alerts
+
+
+# --- an unrelated fault is never hidden -------------------------------------------------------
+
+LAYOUTS = {
+    "usual": {}, "two": TWO, "one": ONE, "own-etcd": OWN_ETCD, "shared": SHARED,
+    "etcd-on-repository": ON_REPOSITORY, "bucket": WITH_BUCKET,
+}  # fmt: skip
+# What a first fault causes, or makes impossible, as "layout: first fault > second fault: its page".
+CAUSES = (
+    # Nothing else happens on a lost host. On a full one, PostgreSQL and etcd stop anyway.
+    r"lost (\w+).* > .* \1\b",
+    r"full (\w+).* > (stopped PostgreSQL|stopped etcd|filling|full) \1\b",
+    r"full node1 > lost node1, no failover",
+    # These need a primary, whose absence has paged.
+    r"(no failover|stopped PostgreSQL node1|^one: (lost|full) node1)"
+    r" > (lost repository|refused login|no candidate|failsafe mode)",
+    # These need the repository, or the only etcd.
+    r"(lost repository|(lost|full) pgbackrest) > (lost repository|failed restore-test)",
+    r"lost pgbackrest > failed verify",
+    r"^own-etcd: (lost|full) node4 > failsafe mode",
+    # With one of two members, there is no standby. The loss of the other one is named by NoPrimary.
+    r"^two: (lost|full|stopped PostgreSQL) node[12].*: (FailoverWouldFail|NoSynchronousStandby)",
+    r"^two: (lost|full|stopped PostgreSQL|waiting) node[12] > (lost|full) node[12]:",
+)
+
+
+def page(alert: Labels, fault: str) -> str:
+    """Return what identifies a page. Its host may be whichever is the primary."""
+    host = alert.get("host", "")
+    parts = (alert["alertname"], alert.get("check"), host if host and host in fault else "")
+    return " ".join(filter(None, parts))
+
+
+def pages(cluster: Cluster, cases: Sequence[tuple[str, ...]], folder: Path) -> list[set[str]]:
+    """Return what pages while the faults of each case last. The first pages before the second."""
+    faults, every = every_fault(cluster), []
+    for *earlier, last in cases:
+        m = Metrics(cluster, minutes=4, step=30)
+        for m.start, name in [*((-270, name) for name in earlier), (0, last)]:
+            faults[name](m)
+        every.append(m)
+    rules = [r for group in server.alert_groups(cluster) for r in group["rules"]]
+    critical = [
+        rule | {"for": "0s", "annotations": {}}  # only the state at the end matters
+        for rule in rules
+        if rule["labels"]["severity"] == "critical"
+    ]
+    text = yaml.safe_dump({"groups": [{"name": "all", "rules": critical}]})
+    firing = outages.firing_at_the_end(every, text, folder)
+    alerts = [each | {"cluster": str(n)} for n, own in enumerate(firing) for each in own]
+    sent = alertmanager.not_held_back(alerts, folder)
+    return [
+        {page(each, case[-1]) for each in sent if each["cluster"] == str(number)}
+        for number, case in enumerate(cases)
+    ]
+
+
+@pytest.mark.parametrize("layout", sampling.sample(LAYOUTS, always=["usual"]))
+def test_what_pages_alone_also_pages_after_another_fault(layout: str, tmp_path: Path) -> None:
+    cluster = cluster_with(monitoring_networks=["10.2.0.0/24"], **LAYOUTS[layout])
+    names = [*every_fault(cluster)]
+    alone = dict(zip(names, pages(cluster, [(name,) for name in names], tmp_path), strict=True))
+    pairs = [*permutations(names, 2)]
+    hidden = [
+        f"{layout}: {first} > {second}: {each}"
+        for (first, second), sent in zip(pairs, pages(cluster, pairs, tmp_path), strict=True)
+        for each in sorted(alone[second] - sent)
+    ]
+    unrelated = [each for each in hidden if not any(re.search(cause, each) for cause in CAUSES)]
+    assert not unrelated, "\n".join(unrelated)

@@ -96,8 +96,8 @@ def test_the_check_and_the_status_name_a_damaged_backup() -> None:
     assert f"Last backup: diff {diff}" in status_after_a_check()
 
 
-def requests_of_a_check() -> int:
-    """Count the bucket's requests during `pgha check`, between two of this test's own."""
+def requests_of(command: str) -> int:
+    """Count the bucket's requests during a command, between two of this test's own."""
     log, last = "/root/trace", "last-request"
     unit = f"--collect --unit trace -p StandardOutput=truncate:{log}"
     bed.on(HOST, f"systemd-run {unit} {MINIO.program} admin trace store --json")
@@ -107,7 +107,7 @@ def requests_of_a_check() -> int:
         return name in bed.on(HOST, f"cat {log}", check=False)
 
     bed.wait_until("the trace", lambda: has_seen("first-request"), deadlines.COMMAND)
-    TEAM.run("pgha check")
+    TEAM.run(command)
     bed.wait_until("the end of the trace", lambda: has_seen(last), deadlines.COMMAND)
     lines = bed.on(HOST, f"systemctl stop trace; cat {log}; rm {log}").splitlines()
     return sum("-request" not in line for line in lines)
@@ -116,9 +116,10 @@ def requests_of_a_check() -> int:
 def test_the_requests_are_those_that_the_manual_states() -> None:
     page = " ".join((bed.ROOT / "docs/bucket.md").read_text().split())
     ((base, each),) = re.findall(r"at most (\d+) requests, and (\d+) for each backup", page)
-    counts = [requests_of_a_check()]
+    counts, of_the_status = [requests_of("pgha check")], requests_of("pgha status")
     TEAM.run("pgha backup full")
-    counts.append(requests_of_a_check())
+    assert requests_of("pgha status") == of_the_status
+    counts.append(requests_of("pgha check"))
     print(f"requests with a differential backup, and with a full one after it: {counts}")
     assert counts[0] <= int(base) + 2 * int(each)
     assert counts[1] <= int(base) + int(each)
