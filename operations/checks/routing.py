@@ -1,8 +1,6 @@
 """HAProxy, PgBouncer and the virtual IP lead to the right server."""
 
-import time
 from collections.abc import Mapping, Sequence
-from itertools import dropwhile
 
 from facts.network import InterfaceOf, Session
 from operations.checks.patroni import answering_members, healthy_replicas, read_views, way_back_on
@@ -78,10 +76,6 @@ def collect_reads(node: Node, secrets: Secrets) -> tuple[object, ...]:
     """Return the servers that answer readers. After a failure, try up to two more times."""
     port, sessions = node.cluster.haproxy.ro_port, list[Session]()
     for attempt in range(ROUNDS_OF_READS):
-        if attempt:  # HAProxy finds a new replica only with its next health check
-            time.sleep(node.cluster.haproxy.check_ms / 1000)
-            # While HAProxy knows no replica, it closes connections. Later failures count.
-            sessions = [*dropwhile(lambda session: not session["address"], sessions)]
         members = answering_members(node.cluster, read_views(node.cluster, fresh=attempt > 0))
         if not healthy_replicas(members) and _has_only_way_back(node):
             return node.name, members, sessions, True

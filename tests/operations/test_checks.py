@@ -458,24 +458,15 @@ def test_reads_fail(cluster: Cluster) -> None:
 
 
 @pytest.mark.parametrize(
-    ("before", "after", "status"),
-    [
-        (["node2", "node2"], ["node2", "node3"], "ok"),
-        (["", ""], ["node2", "node3"], "ok"),
-        (["node2", ""], ["node2", "node3"], "failed"),
-        (["", ""], ["", "node2", "node3"], "failed"),
-        (["", ""], ["", ""], "failed"),
-    ],
+    ("first", "status"), [(["node2", "node2"], "ok"), (["", "node2"], "failed")]
 )
-def test_reads_wait_for_the_next_check_of_haproxy(cluster, monkeypatch, before, after, status):
-    slept: list[float] = []
+def test_reads_try_again_for_a_replica_but_excuse_no_failure(cluster, monkeypatch, first, status):
+    rounds = iter([first])
 
     def connect(*_):
-        is_checked = sum(slept) >= cluster.haproxy.check_ms / 1000
-        names = after if is_checked else before
+        names = next(rounds, ["node2", "node3"])
         return [session(cluster, name) if name else NO_ANSWER for name in names]
 
-    monkeypatch.setattr("time.sleep", slept.append)
     monkeypatch.setattr(routing, "connect", connect)
     monkeypatch.setattr(routing, "read_views", lambda *_, **__: {})
     monkeypatch.setattr(routing, "answering_members", lambda *_: MEMBERS)
