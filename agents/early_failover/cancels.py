@@ -28,13 +28,14 @@ FROZEN_SECONDS = 10.0
 NEEDED = r"coalesce(substring(names, '(?i)^(?:any |first )?(\d+) *\(')::int, 1)"
 SENDERS = "sync_priority > 0 AND state IN ('streaming', 'stopping') AND flush_lsn IS NOT NULL"
 # How far enough replicas have confirmed the WAL; -1 if that is all of it, or if none is needed.
+# Apache AGE crashes the server if an item of FROM is a bare coalesce().
 CONFIRMED = f"""
 SELECT CASE WHEN names = '' OR pg_is_in_recovery() THEN -1
             WHEN confirmed < pg_current_wal_flush_lsn() THEN confirmed - '0/0' ELSE -1 END
-FROM current_setting('synchronous_standby_names') AS names, coalesce((
+FROM current_setting('synchronous_standby_names') AS names, unnest(ARRAY[coalesce((
     SELECT flush_lsn FROM pg_stat_get_wal_senders() WHERE {SENDERS}
     ORDER BY flush_lsn DESC LIMIT 1 OFFSET {NEEDED} - 1
-), '0/0') AS confirmed
+), '0/0')]) AS confirmed
 """  # noqa: S608
 # How many replicas the waiting commits need, and the connections of those that could confirm them.
 # This reads all sessions, so it runs only during a stall.
