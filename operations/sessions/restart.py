@@ -7,7 +7,7 @@ import click
 from facts.patroni import PatroniStatus
 from facts.pgbouncer import Checkpoint
 from facts.services import LastError
-from operations import pools, preflight, sessions
+from operations import guards, pools, preflight, sessions
 from operations.patroni import additions, next_start
 from operations.util.failures import AGAIN, ProgramError
 from operations.util.reading import read, read_if_up
@@ -30,15 +30,15 @@ def restart(cluster: Cluster, name: str) -> None:
     sessions.require_host(cluster, name, "postgres")
     node = sessions.member(name)
     members = preflight.survey().members
+    member = next(each for each in members if each.name == name)
     # Without a primary, no replica can stream.
     usual = ("running", "unreachable", "streaming" if leader(members) else "in archive recovery")
     for other in promotable(members):
-        if other.name != name and other.state not in usual:
-            raise ClusterError(
+        if member.state in usual and other.state not in usual:
+            guards.refuse(
                 f"cannot restart {name}, because {other.name} is {other.state}",
                 "Repair that member first: see `pgha check`.",
             )
-    member = next(each for each in members if each.name == name)
     if member.state in RUNNING:
         next_start.require(name)
     if member.is_leader:

@@ -4,6 +4,7 @@ import subprocess
 from functools import partial
 from importlib import import_module
 from inspect import signature
+from typing import Any
 
 import pytest
 
@@ -24,11 +25,8 @@ from tests.support.local_postgres import needs_postgres, running_server
 pytestmark = [pytest.mark.slow, needs_postgres]
 for _path in (ROOT / "facts").glob("[a-z]*.py"):
     import_module(f"facts.{_path.stem}")
-FACTS = [
-    fact
-    for fact in (*EachDatabase.__subclasses__(), *Query.__subclasses__())
-    if [*signature(fact().command).parameters] == ["psql", "port"]
-]
+QUERIES: list[Any] = [*EachDatabase.__subclasses__(), *Query.__subclasses__()]
+FACTS = [fact for fact in QUERIES if [*signature(fact().command).parameters] == ["psql", "port"]]
 
 
 class Baited:
