@@ -63,6 +63,8 @@ BASE = {
 }
 BAD = ("warning", "failed")
 COMPLAINT = re.compile("could not|would not|unknown")
+# These refuse to be loaded, or crash the server, in ways that are harmless with all others.
+DELICATE = ("age", "pgtt", "pldebugger", "plpgsql-check")
 SNAKEOIL = f"postgresql-{VERSION}-snakeoil"  # it needs ClamAV's signatures from the internet
 
 
@@ -125,7 +127,7 @@ def complaints(folder: Folder) -> list[str]:
 def test_a_deploy_restarts_the_members_with_the_libraries(folder: Folder) -> None:
     offered = sorted({*bed.on("node1", LIST).split()} - {SNAKEOIL})
     assert len(offered) > 80
-    packages = sample(offered)
+    packages = sample(offered, always=[f"postgresql-{VERSION}-{name}" for name in DELICATE])
     folder.configure(postgresql_packages=packages)
     folder.run("pgha deploy -y --phases packages")
     values = parameters(packages)
