@@ -46,7 +46,7 @@ def configure(config: Any) -> None:
     patches.remember_argument_types()
     patches.remember_connectors()
     patches.skip_source_of_callers()
-    patches.log_in_with_ssh(ssh_master.connect, ssh_master.data_for_paramiko)
+    patches.log_in_with_ssh(ssh_master.connect)
     patches.after_inventory(_protect_sudo_passwords)
     masking.hide_logins()
 

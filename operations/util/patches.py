@@ -21,7 +21,6 @@ from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors import ssh
 from pyinfra.connectors.ssh import SSHConnector
-from pyinfra.connectors.sshuserclient.client import get_host_keys
 from pyinfra.connectors.util import (
     CommandOutput,
     execute_command_with_sudo_retry,
@@ -40,6 +39,7 @@ ASKPASS = (
     """ (umask 077; printf '#!/bin/sh\\nexec printenv P\\n' >"$SUDO_ASKPASS.$$") &&"""
     ' chmod u+x "$SUDO_ASKPASS.$$" && mv "$SUDO_ASKPASS.$$" "$SUDO_ASKPASS"; fi; exec sudo -A -p P'
 )
+CHECKING = "ssh_strict_host_key_checking"
 PROMPTED = "prompted_sudo_password"
 # The global arguments that pyinfra applies to the command that sudo runs.
 INSIDE_SUDO = {
@@ -102,10 +102,7 @@ def report_closed_connections() -> None:
         setattr(SSHConnector, name, reporting()(getattr(SSHConnector, name)))
 
 
-def log_in_with_ssh(
-    start: Callable[[Host], tuple[socket.socket, IO[bytes]] | None],
-    data_for_paramiko: Callable[[Host], dict[str, str]],
-) -> None:
+def log_in_with_ssh(start: Callable[[Host], tuple[socket.socket, IO[bytes]] | None]) -> None:
     """Send pyinfra's commands through a master of ssh. If there is none, paramiko logs in."""
     log_in_with_paramiko = SSHConnector._connect
 
@@ -116,8 +113,8 @@ def log_in_with_ssh(
             if self.data["ssh_forward_agent"]:  # sshd keeps it for all later commands
                 self.client._transport.open_session().request_forward_agent(None)
         else:
-            self.data.update(data_for_paramiko(self.host))
-            vars(get_host_keys)["cache"].clear()  # ssh may just have added a key
+            # paramiko overlooks many lines of known_hosts, and would take a changed key for new.
+            self.data[CHECKING] = self.host.data.get(CHECKING) or "yes"
             log_in_with_paramiko(self)
 
     SSHConnector._connect = connect  # type: ignore[method-assign]
@@ -244,18 +241,21 @@ def send_sudo_password(host: Host, password: str = "") -> None:
 
 def _run(connector: SSHConnector, command: Any, **options: Any) -> tuple[bool, CommandOutput]:
     host = connector.host
+    succeeded = False
 
     def execute() -> tuple[int, CommandOutput]:
+        nonlocal succeeded
         password = options.get("_sudo_password") or host.connector_data.get(PROMPTED)
         line, arguments = command, options
         # A terminal would show the password that stdin has.
         if password and options.get("_sudo") and not options.get("_get_pty"):
             line, arguments = _with_askpass(host, password, command, options)
         succeeded, output = SSHConnector.run_shell_command(connector, line, **arguments)
-        return int(not succeeded), output
+        # A step may allow the status with which sudo refuses.
+        return int(not succeeded or any(options.get("_success_exit_codes") or ())), output
 
-    status, output = execute_command_with_sudo_retry(host, {}, execute)
-    return status == 0, output
+    _, output = execute_command_with_sudo_retry(host, {}, execute)
+    return succeeded, output
 
 
 def _with_askpass(

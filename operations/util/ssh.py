@@ -3,6 +3,8 @@
 Only OpenSSH reads its configuration, keys and known hosts. pgha adds what the inventory says.
 """
 
+import os
+import pwd
 import re
 from collections import defaultdict
 from functools import cache
@@ -20,7 +22,8 @@ TOO_MANY_KEYS = "Too many authentication failures"
 # Of several lines, the first that matches has the cause. The rest is advice, or its consequence.
 CAUSES = re.compile(
     rf"^Host key for \S+ has changed.*|^No \S+ host key is known.*|.* was revoked.*|{TOO_MANY_KEYS}"
-    r"|^ssh: .*|^channel \d+: open failed.*|^\S+ Permission denied.*|^Host key verification.*",
+    r"|^ssh: .*|^channel \d+: open failed.*|^Load key .*: bad permissions"
+    r"|^\S+ Permission denied.*|^Host key verification.*",
     re.MULTILINE,
 )
 # Options for the user's own shell on a host. They would replace or detach pgha's commands.
@@ -39,26 +42,30 @@ identities: dict[str, list[str]] = {}
 
 def command(host: Host, line: str, has_terminal: bool = False) -> list[str]:
     """Return the command with which ssh runs a line on a host. Start it before the next one."""
-    options = {"ServerAliveInterval": 15}
+    options = {"LogLevel": "ERROR", "ServerAliveInterval": 15}
     if configuration(host)["connecttimeout"] == "none":
         options["ConnectTimeout"] = CONNECT_SECONDS
-    return [*login(host, options, "-t" if has_terminal else "-T"), line]
+    words, secrets = login(host, options, "-t" if has_terminal else "-T")
+    os.environ.update(secrets)
+    return [*words, line]
 
 
-def login(host: Host, options: dict[str, Any], *arguments: str) -> list[str]:
-    """Return the command that logs in to a host. Start it before the next one."""
+def login(host: Host, options: dict[str, Any], *arguments: str) -> tuple[list[str], dict[str, str]]:
+    """Return the command that logs in to a host, and the secrets for its environment."""
     values = configuration(host)
     usual = {name: value for name, value in WITHOUT_SHELL.items() if name in values}
-    usual |= {"LogLevel": "ERROR", "StrictHostKeyChecking": host_key_checking(host)}
-    passphrase = _passphrase(host)
+    usual["StrictHostKeyChecking"] = host_key_checking(host)
     password = str(host.data.get("ssh_password") or "")
-    askpass = []
-    if passphrase or password:
-        account = f"{values['user']}@{values.get('hostkeyalias', values['hostname'])}"
-        askpass = ssh_keys.askpass(passphrase, password, account)
-        usual |= {"BatchMode": "no", "NumberOfPasswordPrompts": "1"}
-    words = [*arguments, *_options(options | usual), *identities.get(host.name, [])]
-    return [*askpass, "ssh", *words, *_destination(host)]
+    if password:
+        usual["PasswordAuthentication"] = "yes"
+        usual["PreferredAuthentications"] = "publickey,password,keyboard-interactive"
+    secrets = {"PGHA_SSH_PASSPHRASE": _passphrase(host), "PGHA_SSH_PASSWORD": password}
+    words = [*identities.get(host.name, []), *_files_of_home(host), *_destination(host)]
+    if not any(secrets.values()):
+        return ["ssh", *arguments, *_options(options | usual), *words], {}
+    usual |= {"BatchMode": "no", "NumberOfPasswordPrompts": "1"}
+    askpass = ssh_keys.askpass(f"{values['user']}@{values.get('hostkeyalias', values['hostname'])}")
+    return [*askpass, "ssh", *arguments, *_options(options | usual), *words], secrets
 
 
 def reason(stderr: bytes) -> str:
@@ -86,7 +93,7 @@ def configuration(host: Host) -> dict[str, str]:
 
 @cache
 def configuration_for(*destination: str) -> dict[str, str]:
-    """Return the options that ssh uses, by their names in lower case. Each value has a line."""
+    """Return the options of ssh, by their names in lower case. Repetitions are further lines."""
     done = spawning.run("ssh", "-T", "-G", *destination)
     if done.returncode:
         raise ClusterError(
@@ -100,7 +107,7 @@ def configuration_for(*destination: str) -> dict[str, str]:
     return {name: "\n".join(lines) for name, lines in values.items()}
 
 
-def file(host: Host, name: str) -> Path | None:
+def _file(host: Host, name: str) -> Path | None:
     """Return a file that the inventory names. Scripts run in the cluster's folder."""
     value = host.data.get(name)
     return Path(host.state.cwd or "", Path(value).expanduser()) if value else None
@@ -108,25 +115,47 @@ def file(host: Host, name: str) -> Path | None:
 
 def _destination(host: Host) -> list[str]:
     """Return the inventory's data as arguments of ssh."""
-    for_paramiko = host.data.get("ssh_paramiko_connect_kwargs") or {}
-    options = {
-        "User": for_paramiko.get("username") or host.data.get("ssh_user"),
-        "Port": for_paramiko.get("port") or host.data.get("ssh_port"),
-    }
-    if known_hosts := file(host, "ssh_known_hosts_file"):
+    options = {"User": host.data.get("ssh_user"), "Port": host.data.get("ssh_port")}
+    if known_hosts := _file(host, "ssh_known_hosts_file"):
         options["UserKnownHostsFile"] = _quoted(known_hosts)
-    if key := file(host, "ssh_key"):
+    if key := _file(host, "ssh_key"):
         # Otherwise, ssh first offers each key of the agent, and sshd ends a login after six.
-        options |= {"IdentityFile": _quoted(key), "IdentitiesOnly": "yes"}
+        options |= {"IdentityFile": _quoted(ssh_keys.usable(key)), "IdentitiesOnly": "yes"}
+        if ssh_keys.usable(key) != key and (certificate := Path(f"{key}-cert.pub")).is_file():
+            options["CertificateFile"] = _quoted(certificate)
     elif not host.data.get("ssh_allow_agent", True):
         options["IdentityAgent"] = "none"
     if not key and not host.data.get("ssh_look_for_keys", True):
         options["IdentityFile"] = "none"
-    if host.data.get("ssh_password"):
-        options["PasswordAuthentication"] = "yes"
-    config = file(host, "ssh_config_file")
+    config = _file(host, "ssh_config_file") or _in_home("~/.ssh/config")
     name = str(host.data.get("ssh_hostname") or host.name)
     return [*(["-F", str(config)] if config else []), *_options(options), "--", name]
+
+
+def _files_of_home(host: Host) -> list[str]:
+    """Return the arguments for the keys and the known hosts that ssh would miss."""
+    values = configuration(host)
+    keys = filter(None, map(_in_home, values["identityfile"].splitlines()))
+    words = [f"-oIdentityFile={_quoted(key)}" for key in keys]
+    names = values["userknownhostsfile"].split()
+    if any(map(_in_home, names)) and not host.data.get("ssh_known_hosts_file"):
+        files = (_quoted(_in_home(name) or Path(name)) for name in names)
+        words.append(f"-oUserKnownHostsFile={' '.join(files)}")
+    return words
+
+
+def _in_home(name: str) -> Path | None:
+    """Return the file below HOME, if ssh would look for it in another home directory.
+
+    ssh takes that from /etc/passwd. In the containers of CI jobs, it would miss the pinned keys.
+    """
+    try:
+        of_ssh = pwd.getpwuid(os.getuid()).pw_dir
+    except KeyError:
+        return None  # ssh refuses to run, and says why
+    relative = re.match(f"(?:~|{re.escape(of_ssh)})/(.+)", name)
+    path = Path.home() / relative[1] if relative and Path.home() != Path(of_ssh) else None
+    return path if path and path.is_file() else None
 
 
 def _options(values: dict[str, Any]) -> list[str]:
@@ -141,7 +170,7 @@ def _passphrase(host: Host) -> str:
     """Return the passphrase of the key. The user is only asked if no login can work without it."""
     given = str(host.data.get("ssh_key_password") or "")
     values = configuration(host)
-    key = file(host, "ssh_key")
+    key = _file(host, "ssh_key")
     names = [str(key)] if key else values["identityfile"].splitlines()
     paths = [path for name in names if (path := Path(name).expanduser()).is_file()]
     if not paths or not all(ssh_keys.is_encrypted(path) for path in paths):

@@ -2,6 +2,7 @@
 
 import hashlib
 import os
+import sys
 from functools import cache
 from getpass import getpass
 from pathlib import Path
@@ -17,17 +18,36 @@ HINT = "Add the key to your SSH agent with ssh-add, or run this at a terminal."
 _unlocking = Semaphore()
 
 
-def askpass(passphrase: str, password: str = "", account: str = "") -> list[str]:
-    """Return the words before a program of OpenSSH that give it secrets. It inherits them."""
-    os.environ.update(PGHA_SSH_PASSPHRASE=passphrase, PGHA_SSH_PASSWORD=password)
+def askpass(account: str = "") -> list[str]:
+    """Return the start of a command of OpenSSH that reads its secrets from the environment.
+
+    + account: user@host, which alone gets the password
+    """
     return [
         "env",
         f"SSH_ASKPASS={ASKPASS}",
         "SSH_ASKPASS_REQUIRE=force",
-        # OpenSSH before 8.4 uses SSH_ASKPASS only with a display, and without a terminal.
-        f"DISPLAY={os.environ.get('DISPLAY') or 'none'}",
+        f"DISPLAY={os.environ.get('DISPLAY') or 'none'}",  # for OpenSSH before 8.4
         f"PGHA_SSH_ACCOUNT={account}",
     ]
+
+
+@cache
+def usable(path: Path) -> Path:
+    """Return a key file, or a copy in memory. Only pyinfra accepts any mode and line ends."""
+    try:
+        content = path.read_bytes()
+    except OSError as error:
+        problem = f"could not read the SSH key {path}: {error.strerror}"
+        raise ClusterError(problem, "Correct ssh_key in the inventory.") from None
+    proper = content.replace(b"\r", b"").strip() + b"\n"
+    is_proper = content == proper and not path.stat().st_mode & 0o077
+    if is_proper or b"PRIVATE KEY" not in content or sys.platform != "linux":
+        return path
+    copy = os.memfd_create("key")
+    os.fchmod(copy, 0o600)
+    os.write(copy, proper)
+    return Path(f"/proc/{os.getpid()}/fd/{copy}")
 
 
 def of_agent(configuration: dict[str, str], option: str = "-L") -> list[str]:
@@ -39,7 +59,7 @@ def of_agent(configuration: dict[str, str], option: str = "-L") -> list[str]:
 
 
 def in_agent(path: Path, configuration: dict[str, str]) -> bool:
-    fingerprint = spawning.run("ssh-keygen", "-lf", str(path)).stdout.split()[1:2]
+    fingerprint = spawning.run("ssh-keygen", "-lf", str(usable(path))).stdout.split()[1:2]
     return any(key.split()[1:2] == fingerprint for key in of_agent(configuration, "-l"))
 
 
@@ -50,7 +70,9 @@ def is_encrypted(path: Path) -> bool:
 
 @cache
 def _error_without_passphrase(path: Path) -> str:
-    return spawning.run("ssh-keygen", "-y", "-P", "", "-f", str(path)).stderr.rpartition(": ")[2]
+    return spawning.run("ssh-keygen", "-y", "-P", "", "-f", str(usable(path))).stderr.rpartition(
+        ": "
+    )[2]
 
 
 def unlock(paths: list[Path], given: str) -> str:
@@ -74,8 +96,8 @@ def _ask(path: Path) -> str:
 
 @cache
 def _opens(path: Path, passphrase: str) -> bool:
-    words = [*askpass(passphrase), "ssh-keygen", "-yf", str(path)]
-    return spawning.run(*words, has_terminal=False).returncode == 0
+    words = [*askpass(), "ssh-keygen", "-yf", str(usable(path))]
+    return spawning.run(*words, PGHA_SSH_PASSPHRASE=passphrase).returncode == 0
 
 
 def public_file(key: str) -> Path:

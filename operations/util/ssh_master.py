@@ -3,6 +3,7 @@
 ssh runs as the master of a shared connection. paramiko provides only the channels.
 """
 
+import math
 import os
 import shutil
 import socket
@@ -20,6 +21,7 @@ from operations.util.errors import report_errors
 
 AUTHENTICATION_SECONDS = 30
 KEEPALIVE_SECONDS = 30
+TIMEOUTS = {"timeout", "banner_timeout", "auth_timeout"}  # among the arguments of paramiko
 # ssh must end with this process, even after SIGKILL, since the hosts then release the lock. So it
 # is stopped when the pipe on stdin closes. It must survive Ctrl-C, after which a run cleans up.
 WHILE_STDIN_IS_OPEN = (
@@ -35,40 +37,13 @@ def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
 
     None means that only paramiko can log in.
     """
-    if not shutil.which("ssh"):
+    for_paramiko = host.data.get("ssh_paramiko_connect_kwargs") or {}
+    if for_paramiko.keys() - TIMEOUTS or not shutil.which("ssh"):
         return None
     try:
         return _with_right_key(host)
     except ConnectionError as error:
-        stderr = error.args[0]
-        if _needs_paramiko(host, os.fsdecode(stderr)):
-            return None
-        raise ConnectionError(ssh.reason(stderr) or "no answer") from None
-
-
-def _needs_paramiko(host: Host, stderr: str) -> bool:
-    if "Host key verification failed" in stderr:
-        return False
-    if host.data.get("ssh_paramiko_connect_kwargs"):
-        return True
-    # paramiko accepts more key files, such as one that others can read. It names a missing one.
-    key = ssh.file(host, "ssh_key")
-    return bool(
-        key and key.suffix != ".pub" and (f'Load key "{key}"' in stderr or not key.exists())
-    )
-
-
-def data_for_paramiko(host: Host) -> dict[str, str]:
-    """Return the data with which paramiko accepts only known host keys. ssh adds the new ones."""
-    if not shutil.which("ssh"):
-        (Path.home() / ".ssh").mkdir(mode=0o700, exist_ok=True)
-        return {}
-    configured = ssh.configuration(host)["userknownhostsfile"].split()[0]
-    is_off = ssh.host_key_checking(host) in ("no", "off", "false")
-    return {
-        "ssh_known_hosts_file": str(ssh.file(host, "ssh_known_hosts_file") or configured),
-        "ssh_strict_host_key_checking": "no" if is_off else "yes",
-    }
+        raise ConnectionError(ssh.reason(error.args[0]) or "no answer") from None
 
 
 def _with_right_key(host: Host) -> tuple[socket.socket, IO[bytes]]:
@@ -95,15 +70,12 @@ def _start(host: Host) -> tuple[socket.socket, IO[bytes]]:
     parent = None if len(gettempdir()) < 60 else "/tmp"  # noqa: S108  # a socket's path is limited
     with TemporaryDirectory(dir=parent) as folder, TemporaryFile() as stderr, ExitStack() as undo:
         path = Path(folder, "ssh")
-        words = ssh.login(host, options, "-N", "-S", str(path))
+        words, secrets = ssh.login(host, options, "-N", "-S", str(path))
         reading, writing = os.pipe()
         lifeline = undo.enter_context(os.fdopen(writing, "wb"))
         with os.fdopen(reading, "rb") as stdin:
-            process = spawning.start(
-                ["sh", "-c", WHILE_STDIN_IS_OPEN, "sh", *words],
-                (stdin, stderr, stderr),
-                has_terminal=words[0] == "ssh",  # not with SSH_ASKPASS
-            )
+            guarded = ["sh", "-c", WHILE_STDIN_IS_OPEN, "sh", *words]
+            process = spawning.start(guarded, (stdin, stderr, stderr), secrets)
         control = undo.enter_context(socket.socket(socket.AF_UNIX))
         with gevent.Timeout(seconds, too_late):
             while control.connect_ex(str(path)):  # ssh listens after the login
@@ -119,17 +91,20 @@ def _options(host: Host) -> dict[str, Any]:
     options: dict[str, Any] = {
         "ControlMaster": "yes",
         "ControlPersist": "no",
-        "NumberOfPasswordPrompts": "0",  # all hosts would ask at the same time
+        "LogLevel": "INFO",  # some reasons have this level, such as a lack of common ciphers
+        "PasswordAuthentication": "no",  # all hosts would ask at the same time
         "ForwardAgent": "yes" if host.data.get("ssh_forward_agent") else "no",
         "ConnectTimeout": values["connecttimeout"],
     }
     if options["ConnectTimeout"] == "none":
         options["ConnectTimeout"] = round(host.state.config.CONNECT_TIMEOUT or 10)
+    if timeouts := host.data.get("ssh_paramiko_connect_kwargs"):
+        options["ConnectTimeout"] = math.ceil(max(each or 1 for each in timeouts.values()))
     if not 0 < int(values["serveraliveinterval"]) <= KEEPALIVE_SECONDS:
         # Firewalls forget idle connections. hanging.py decides when a host has stopped answering.
         options |= {"ServerAliveInterval": KEEPALIVE_SECONDS, "ServerAliveCountMax": 1000}
     # OpenSSH 9.0 to 9.8 prefer sntrup761, which computes for 0.1 s for each host.
-    with _reading_defaults:  # only once
+    with _reading_defaults:  # or each host would start ssh for it
         default = ssh.configuration_for("-F", os.devnull, "host")["kexalgorithms"]
     if values["kexalgorithms"] == default and default.startswith("sntrup761"):
         options["KexAlgorithms"] = "^curve25519-sha256"

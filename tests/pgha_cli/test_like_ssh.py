@@ -10,6 +10,7 @@ from base64 import b64encode
 from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from uuid import uuid4
 
 import pytest
 
@@ -108,7 +109,7 @@ def fields(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, objec
 def prepare(home: Path, case: Case, fields: dict[str, object]) -> dict[str, str]:
     """Write a user's files, and return the variables."""
     home.mkdir()
-    fields = fields | {"home": home}
+    fields = fields | {"home": home, "unique": uuid4().hex}
     has_key = "IdentityFile" in case.config.removesuffix(AS_BASTION)
     config = case.config + USUAL + ("" if has_key else "IdentityFile {keys}/right")
     variables = sshd.use_home(home, config.format(**fields))

@@ -1,11 +1,16 @@
 """The inventory's data for logins: tasks with a script and those without must agree."""
 
+import socket
 import tempfile
+import threading
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import paramiko
 import pytest
+from paramiko.common import AUTH_PARTIALLY_SUCCESSFUL, AUTH_SUCCESSFUL
+from paramiko.server import InteractiveQuery
 
 from tests.support import sshd
 from tests.support.home import Home
@@ -131,21 +136,25 @@ SETUPS = {
         KEY | {"ssh_known_hosts_file": "keys/100% known"}, reason="has changed"
     ),
     "a RemoteCommand": Setup(KEY, config="RemoteCommand tmux\nRequestTTY yes"),
-}
-# Only paramiko can use these. ssh has checked the host key before.
-LOOSE = {"ssh_key": "{keys}/readable"}
-FOR_PARAMIKO = {"ssh_paramiko_connect_kwargs": {"key_filename": "keys/right"}}
-ONLY_SCRIPTS = {
-    "a key that others can read": Setup(LOOSE),
-    "a key that others can read, and an unknown host key": Setup(LOOSE, known=""),
-    "a key that others can read, and a changed host key": Setup(
-        LOOSE, known="other0", reason="has changed"
+    "a key that others can read": Setup({"ssh_key": "{keys}/readable"}, known=""),
+    "an IdentityFile that others can read": Setup(
+        config="IdentityFile {keys}/readable", reason="bad permissions"
     ),
     "a key without its last line end": Setup({"ssh_key": "{keys}/stripped"}),
-    "a missing key": Setup({"ssh_key": "keys/missing"}, reason="No such private key file"),
+    "a missing key": Setup({"ssh_key": "keys/missing"}, reason="could not read the SSH key"),
+    "a timeout of paramiko, and a revoked host key": Setup(
+        KEY | {"ssh_paramiko_connect_kwargs": {"banner_timeout": 30}},
+        config="RevokedHostKeys {keys}/host.pub",
+        reason="verification failed",
+    ),
+}
+# With such arguments, paramiko logs in.
+FOR_PARAMIKO = {"ssh_paramiko_connect_kwargs": {"key_filename": "keys/right"}}
+ONLY_SCRIPTS = {
+    "no common cipher": Setup(KEY, config="Ciphers aes128-cbc", reason="no matching cipher"),
     "arguments for paramiko": Setup(FOR_PARAMIKO),
-    "arguments for paramiko, and a revoked host key": Setup(
-        FOR_PARAMIKO, config="RevokedHostKeys {keys}/host.pub", reason="verification failed"
+    "arguments for paramiko, and an unknown host key": Setup(
+        FOR_PARAMIKO, known="", reason="No host key"
     ),
 }
 CASES = [
@@ -210,3 +219,53 @@ def test_both_ways_log_in_or_give_the_same_reason(setup, task, server, tmp_path)
         # sshd runs no command, so the status gets no further than its first one.
         assert "db1 did not answer" in done.stderr if task == "status" else done.returncode == 0
         assert (keys / "logins").read_text()
+
+
+@pytest.mark.parametrize(("known", "reason"), [("host", "did not answer"), ("other0", "changed")])
+def test_the_files_below_home_count_although_ssh_has_another_home(known, reason, server, tmp_path):
+    """As in a container of a CI job. No wrapper leads ssh to these files."""
+    keys, port = server
+    prepare(tmp_path, Setup(), keys, port)
+    (tmp_path / ".ssh/config").write_text(
+        f"{STRICT}GlobalKnownHostsFile /dev/null\nUserKnownHostsFile ~/.ssh/known_hosts"
+    )
+    (tmp_path / ".ssh/known_hosts").write_text(f"* {(keys / f'{known}.pub').read_text()}")
+    (tmp_path / ".ssh/id_ed25519").symlink_to(keys / "right")
+    assert reason in Home(tmp_path).pgha("-c", "shop", "status", SSH_AUTH_SOCK="").stderr
+
+
+class SecondFactor(paramiko.ServerInterface):
+    """After the key, it sends a push message. sshd would need a module of PAM for that."""
+
+    has_key = False
+    has_logged_in = False
+
+    def get_allowed_auths(self, *_):
+        return "keyboard-interactive" if self.has_key else "publickey"
+
+    def check_auth_publickey(self, *_):
+        self.has_key = True
+        return AUTH_PARTIALLY_SUCCESSFUL
+
+    def check_auth_interactive(self, *_):
+        return InteractiveQuery("", "A message was sent to your phone.")
+
+    def check_auth_interactive_response(self, *_):
+        self.has_logged_in = True
+        return AUTH_SUCCESSFUL
+
+
+def test_a_script_passes_a_second_factor(server, tmp_path):
+    keys, _ = server
+    factor = SecondFactor()
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+
+        def serve() -> None:
+            transport = paramiko.Transport(listener.accept()[0])
+            transport.add_server_key(paramiko.Ed25519Key(filename=str(keys / "host")))
+            transport.start_server(server=factor)
+
+        threading.Thread(target=serve, daemon=True).start()
+        variables = prepare(tmp_path, Setup(KEY), keys, listener.getsockname()[1])
+        Home(tmp_path).pgha("-c", "shop", "status", **variables)
+    assert factor.has_logged_in

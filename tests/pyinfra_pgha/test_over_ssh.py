@@ -148,7 +148,9 @@ def test_the_connection_survives_ctrl_c_and_ends_with_a_killed_run(web: Web):
 
 def test_without_ssh_paramiko_logs_in(web: Web):
     web.variables["PATH"] = str(web.keys / "bin")
-    assert "6007" in web.succeeds(["server.shell('echo $((6001 + 6))')"], "-vvv")
+    step = "server.shell('echo $((6001 + 6))')"
+    assert "No host key" in web.run([step]).stderr
+    assert "6007" in web.succeeds([step], "-vvv", ssh_strict_host_key_checking="accept-new")
 
 
 @pytest.mark.parametrize(
@@ -156,7 +158,7 @@ def test_without_ssh_paramiko_logs_in(web: Web):
 )
 def test_no_level_of_detail_shows_a_password(web: Web, option: str):
     output = web.succeeds(
-        ["server.shell('true', _sudo=True)"],
+        ["server.shell('true', _sudo=True)", "print(os.environ)"],
         option,
         ssh_key=f"{web.keys}/locked",
         ssh_key_password=sshd.PASSPHRASE,
@@ -192,9 +194,9 @@ def test_a_password_that_pyinfra_asks_for_is_in_no_command_line(web: Web):
     steps = [
         "import pyinfra.connectors.util",
         f"pyinfra.connectors.util.getpass = lambda _: {SUDO_PASSWORD!r}",
-        "server.shell('true', _sudo=True)",
+        "server.shell('echo $((6001 + 6))', _sudo=True, _success_exit_codes=[0, 1])",
     ]
-    web.succeeds(steps)
+    assert "6007" in web.succeeds(steps, "-vvv")
     assert "$word" not in (web.keys / "logins").read_text()
 
 

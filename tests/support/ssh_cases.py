@@ -3,6 +3,7 @@
 Texts can contain these fields:
 
     {keys}, {home}, {short}   folders; {short} is short enough for a socket
+    {unique}                  a name that no other case has
     {port}, {bastion}         the ports of the host and of a bastion; {closed} has no server
     {name}, {hashed}          the host as known_hosts names it
     {key}, {ca}               the host's key and its CA, or after a change of the key, other ones
@@ -78,7 +79,7 @@ CONFIGURATIONS = [
         file="from socket import *\nhost = create_connection(('127.0.0.1', {port}))\n"
         "send_fds(socket(fileno=1), [b'0'], [host.fileno()])",
     ),
-    Case("ControlMaster auto\nControlPath {short}/%p\nControlPersist 1"),
+    Case("ControlMaster auto\nControlPath {short}/{unique}\nControlPersist 1"),
     # Algorithms
     Case("Ciphers chacha20-poly1305@openssh.com\nCompression yes\nRekeyLimit 1K"),
     _refused("Ciphers aes128-cbc"),

@@ -34,13 +34,8 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Folder:
     (folder.path / "entry").touch()
     folder.inventory.write_text(printed("automation", "_terraform.groups"))
     shutil.copy(known_hosts(bed.NAME), folder.path)
-    home = tmp_path_factory.mktemp("runner")
-    files = f"-F {home}/.ssh/config -o UserKnownHostsFile={home}/.ssh/known_hosts"
-    (home / "ssh").write_text(f'#!/bin/sh\nexec /usr/bin/ssh {files} "$@"\n')  # it ignores HOME
-    (home / "ssh").chmod(0o755)
     folder.environment |= {
-        "HOME": str(home),
-        "PATH": f"{home}:{folder.environment['PATH']}",
+        "HOME": str(tmp_path_factory.mktemp("runner")),
         "SSH_KEY": ssh_key(bed.NAME).read_text().strip(),
         "GITHUB_STEP_SUMMARY": "summary",
     }
