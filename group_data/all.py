@@ -34,9 +34,9 @@ cluster_primary_zone = None
 cluster_standby = ""
 cluster_standby_of = ""                     # This is the second site of the cluster in this folder.
 
-# The first deploy creates this file beside the inventory, or secrets-staging.yml for staging.py.
-# Keep a copy in a safe place, not in git.
-secrets_file = "secrets.yml"
+# By default, secrets.yml beside the inventory; staging.py prefers secrets-staging.yml. The first
+# deploy creates it. Keep a copy in a safe place, not in git.
+secrets_file = ""
 # This command prints the secrets, and replaces the file. Example: "sops -d secrets.sops.yml".
 secrets_command = ""
 secrets_store_command = ""                  # This command stores new secrets, given on its stdin.

@@ -60,8 +60,10 @@ def ca_certificate() -> str:
 def _of_secrets(select: Callable[[Secrets], str]) -> str:
     """Return a value as it is after this run. No step runs before that value is saved."""
     members = {each.name for each in run.cluster().hosts} & {*run.active_hosts()}
+    # Such a run cannot deploy, and pyinfra would not tell when its first step begins.
+    is_unordered = run.command_line.get("serial") or run.command_line.get("no_wait")
     with _as_member():
-        if not (tasks.own_script and members):
+        if is_unordered or not (tasks.own_script and members):
             return select(require_secrets(NO_DEPLOY))
         value = select(secrets_to_deploy()[-1])
 

@@ -227,6 +227,10 @@ def options() -> Options:
     usable = {name for each in tasks() for name in each.options.split()} or OPTIONS
     data = {name: host.data.get(name) for name in OPTIONS}
     valid = {name for name in usable if is_option(name, data[name])}
+    for name in (usable & LASTING) - {*valid, *_data()}:
+        if isinstance(data[name], str | bool):  # the value may be the user's own
+            hint = f"Use {Options.model_fields[name].description}."
+            raise ClusterError(f"the setting {name} has an invalid value", hint)
     if not (table.own_script or table.has_own_commands):  # one of our scripts, with pyinfra
         return read_options({name: data[name] for name in OPTIONS & {*valid, *_data()}})
     values = {name: data[name] for name in valid & LASTING}

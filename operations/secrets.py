@@ -4,7 +4,7 @@ import os
 from functools import cache
 from pathlib import Path
 
-from pyinfra import host, state
+from pyinfra import host, inventory, state
 from pyinfra.api import FunctionCommand
 
 from operations import Commands, failed_hosts, operation, record, run
@@ -147,15 +147,18 @@ def refuse_foreign(is_new: bool) -> None:
     """
     if secrets_are_new():
         return
-    warning = sharing.check(
-        run.cluster(),
-        load_secrets(),
-        secrets_source(),
-        run.inventory_file(),
-        is_new=is_new,
-        rotates=run.options().rotates,
+    is_chosen = any(
+        os.environ.get(f"PGHA_{name.upper()}") or name in inventory.get_override_data()
+        for name in store.SETTINGS
     )
-    if warning:
+    use = sharing.Use(
+        run.cluster(), load_secrets(), secrets_source(), run.inventory_file(), is_chosen
+    )
+    if is_new:
+        use.refuse_new_cluster()
+    if run.options().rotates:
+        use.refuse_rotation()
+    if warning := use.warning():
         tell(f"Warning: {warning}")
 
 
@@ -181,11 +184,13 @@ def refuse_exposed() -> None:
 
 def save_secrets(node: Node, secrets: Secrets) -> None:
     """Write new secrets to their file before any host gets one."""
-    if not run.first_of(node.cluster.hosts):
-        return
     steps, other = [load_secrets(), *secrets_to_deploy()], _other_site()
     if secrets_are_new() or secrets != steps[0] or (other and other.is_new):
-        failed_hosts.indispensable().add(node.name)
+        # Each host leaves it to the first one, which may still fail while it is prepared.
+        active = [each.name for each in node.cluster.hosts if each.name in run.active_hosts()]
+        failed_hosts.indispensable().update(active[:1])
+    if not run.first_of(node.cluster.hosts):
+        return
     if other and other.is_new and secrets == steps[1]:
         create_file_of_second_site(other=other)
     if secrets_are_new():

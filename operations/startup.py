@@ -53,13 +53,14 @@ def wait_for_call(context: click.Context) -> None:
         if groups >= {"postgres", "etcd"} and chosen & {*GROUPS}:
             _prepare_logins()
 
-    run.command_line.update(inventory=context.params["inventory"], data=context.params["data"])
+    for name in ("inventory", "data", "serial", "no_wait"):
+        run.command_line[name] = context.params[name]
     patches.after_inventory(prepare)
 
 
 @once
 def begin_at_call(context: click.Context) -> None:
-    """Begin now, unless `begin` has been called. pyinfra has connected, but changed nothing."""
+    """Make this a run of pgha, unless it is one. pyinfra has connected, but changed nothing."""
     if state.is_executing:
         raise DeployError(f"cannot call deploy_cluster() in an operation{packaged.CALL_HINT}")
     if not tasks.own_script:

@@ -1,7 +1,6 @@
 """The folder of a cluster, which has its inventory."""
 
 import os
-import re
 import runpy
 import sys
 from collections.abc import Iterator, Sequence
@@ -9,6 +8,7 @@ from contextlib import chdir
 from functools import cache
 from pathlib import Path
 
+import click
 from pyinfra.api import Config
 from pyinfra.context import ctx_config
 
@@ -16,7 +16,8 @@ from pgha.errors import ClusterError
 from pgha.inventory import project_folder, user_files
 
 VARIABLE = "PGHA_CLUSTER"
-SETS_ENVIRONMENT = re.compile(rb"dotenv|environ(\[.*\] *=|\.update|\.setdefault)|sys\.path")
+# A config.py that imports nothing else cannot change what the inventory or the settings see.
+WITHOUT_EFFECT = {"pyinfra", "pyinfra_pgha", "getpass"}
 
 
 def find_inventory(given: str | None) -> Path:
@@ -33,18 +34,15 @@ def find_inventory(given: str | None) -> Path:
 
 @cache
 def prepare_environment(inventory: Path) -> None:
-    """Run the project's config.py if the inventory or the settings may depend on it.
-
-    Otherwise, only a deploy runs it: it may ask for what only the user's own steps need.
-    """
+    """Run the project's config.py if the inventory or the settings may depend on it."""
     folder = project_folder.of(inventory)
     config = folder / "config.py"
-    if project_folder.is_configured(folder) and SETS_ENVIRONMENT.search(config.read_bytes()):
+    if project_folder.is_configured(folder) and project_folder.imports(config) - WITHOUT_EFFECT:
         try:
             with chdir(folder), ctx_config.use(Config()):
                 runpy.run_path(str(config))
-        except Exception as error:
-            raise user_files.mistake(config, error) from None
+        except Exception as error:  # what only own steps need must not prevent a repair
+            click.echo(f"Warning: {user_files.mistake(config, error).problem}", err=True)
         sys.modules.pop("pyinfra_pgha.configure", None)  # a deploy imports it again
 
 

@@ -4,6 +4,7 @@ Its log goes to a file. The terminal gets the current phase, the result, and the
 """
 
 import os
+import re
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
@@ -91,13 +92,21 @@ def _is_project(root: Path) -> bool:
         return False
     user_files.check_file(script)
     is_configured = project_folder.is_configured(root)
-    if not (is_configured or project_folder.mentions_call(script)):
-        click.echo(f"{script} is left out, since config.py does not configure pgha", err=True)
+    if not (project_folder.mentions_call(script) or (is_configured and _runs_other_files(script))):
+        cause = "does not call deploy_cluster()" if is_configured else "has no config.py for pgha"
+        click.echo(f"{script} {cause}, so it is left out", err=True)
         return False
     user_files.check_file(root / "config.py")
     if not is_configured:
         raise click.ClickException(project.NO_CONFIGURATION)
     return True
+
+
+def _runs_other_files(script: Path) -> bool:
+    others = project_folder.imports(script) - {"pyinfra", *sys.stdlib_module_names}
+    return bool(
+        others or re.search(rb"include|import_|__import|exec|run_path", script.read_bytes())
+    )
 
 
 def _set_up_pyinfra() -> None:

@@ -49,7 +49,8 @@ def configure(context: click.Context) -> None:
 
 
 def _has_plain_call(script: Path) -> bool:
-    return script.is_file() and bool(PLAIN_CALL.search(script.read_bytes()))
+    text = script.read_bytes() if script.is_file() else b""
+    return b"pyinfra_pgha" in text and bool(PLAIN_CALL.search(text))
 
 
 def context() -> click.Context:

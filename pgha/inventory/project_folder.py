@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 CONFIGURES = re.compile(rb"^[^#\n]*\bpyinfra_pgha(\.| import )configure", re.MULTILINE)
+IMPORT = re.compile(r"^[ \t]*(?:from (\S+)|import ([\w., ]+))", re.MULTILINE)
 
 
 def of(inventory: Path) -> Path:
@@ -13,7 +14,12 @@ def of(inventory: Path) -> Path:
     folders = [*_upward(inventory.absolute().parent)]
     projects = [each for each in folders if is_configured(each)]
     with_settings = [each for each in folders if (each / "group_data").is_dir()]
-    return (projects or with_settings or folders)[0]
+    root = (projects or with_settings or folders)[0]
+    # A folder from an earlier `pgha new` has no config.py, but is no part of a project above it.
+    own = folders[0]
+    is_cluster = inventory.name == "inventory.py" and own in with_settings
+    is_apart = (own / ".gitignore").exists() or (root / "inventory.py").exists()
+    return own if is_cluster and is_apart else root
 
 
 def is_configured(folder: Path) -> bool:
@@ -22,11 +28,18 @@ def is_configured(folder: Path) -> bool:
 
 
 def mentions_call(script: Path) -> bool:
-    return bool(re.search(rb"^[^#\n]*\bpyinfra_pgha\b", script.read_bytes(), re.MULTILINE))
+    return "pyinfra_pgha" in imports(script)
+
+
+def imports(script: Path) -> set[str]:
+    """Return the packages that a file names in its imports."""
+    lines = IMPORT.findall(script.read_text(errors="replace"))
+    names = (each.split() for one, several in lines for each in (one or several).split(","))
+    return {words[0].partition(".")[0] for words in names if words}
 
 
 def _upward(start: Path) -> Iterator[Path]:
-    """Their files are run, so this ends with the repository, or before another user's folder."""
+    """pgha runs the files in these, so it stays inside the repository and the user's folders."""
     yield start
     for child, folder in zip((start, *start.parents), start.parents, strict=False):
         status = folder.stat()

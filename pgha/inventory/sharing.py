@@ -5,6 +5,7 @@ secrets know their cluster wherever they are stored, and their format stays the 
 """
 
 import re
+from dataclasses import dataclass
 from pathlib import Path
 
 from cryptography import x509
@@ -20,68 +21,90 @@ CA_NAME = re.compile(r"CN=(\S+) CA \d{4}-\d\d-\d\d [0-9a-f]{8}")
 SEPARATE = 'See "Separate two clusters" in docs/many-clusters.md.'
 
 
-def check(
-    cluster: Cluster,
-    secrets: Secrets,
-    source: Source,
-    inventory: Path,
-    *,
-    is_new: bool,
-    rotates: bool,
-) -> str:
-    """Return a warning if another cluster uses the same secrets; raises ClusterError.
+@dataclass(frozen=True)
+class Use:
+    """A cluster and the secrets that a run has found for it.
 
-    + is_new: no host of the cluster has been deployed
+    + is_chosen: the environment or the command line has named their source
     """
-    owner = _other_owner(cluster, secrets)
-    is_common = source.path.resolve() == (inventory.parent / store.DEFAULT_FILE).resolve()
-    others = _neighbors(inventory) if owner or is_common else []
-    # The clusters of two inventories may have the same name. Only inventory.py owns secrets.yml.
-    may_be_foreign = others and inventory.stem != "inventory"
-    if is_new and (owner or may_be_foreign):
-        other = f"belongs to the cluster {owner}" if owner else f"is also that of {listed(others)}"
-        own = store.file_of(inventory.stem)
-        raise ClusterError(
-            f"cannot set up the cluster {cluster.general.name}: {source.name} {other}",
-            f'For new secrets, set secrets_file = "{own}" for this inventory alone, or use an empty'
-            f" entry of the store. To restore a lost cluster, keep its cluster_name, and copy its"
-            f" secrets to {own}.",
-        )
-    if others and rotates and source.is_writable:
-        raise ClusterError(
-            f"cannot rotate: {source.name} also has the secrets of {listed(others)}", SEPARATE
-        )
-    if others:
-        return f"{listed(others)} uses {source.name}, too. {SEPARATE}"
-    return f"this cluster has the CA of the cluster {owner}. {SEPARATE}" if owner else ""
 
+    cluster: Cluster
+    secrets: Secrets
+    source: Source
+    inventory: Path
+    is_chosen: bool
 
-def _other_owner(cluster: Cluster, secrets: Secrets) -> str:
-    """Return the cluster of the secrets, unless it is this one, its original or its other site."""
-    try:
-        certificate = x509.load_pem_x509_certificate(secrets.ca.certificate.encode())
-    except ValueError:  # `ca_rotation.check` reports that
+    def refuse_new_cluster(self) -> None:
+        if owner := self._stranger():
+            problem = f"belongs to the cluster {owner}"
+        elif self.inventory.stem != "inventory" and (others := self._neighbors()):
+            problem = f"may have the secrets of {listed(others)}"
+        else:
+            return
+        raise ClusterError(
+            f"cannot set up the cluster {self.cluster.general.name}: {self.source.name} {problem}",
+            "In the settings of this inventory alone, name a new secrets_file, or an empty entry of"
+            " the store. To restore a lost cluster, keep its cluster_name, and name its secrets.",
+        )
+
+    def refuse_rotation(self) -> None:
+        others = self._neighbors()
+        if self._owner() and not self._is_copy():
+            others = others or [f"the cluster {self._owner()}"]
+        if others and self.source.is_writable:
+            raise ClusterError(
+                f"cannot rotate: {self.source.name} also has the secrets of {listed(others)}",
+                SEPARATE,
+            )
+
+    def warning(self) -> str:
+        if others := self._neighbors():
+            return f"this cluster shares {self.source.name} with {listed(others)}. {SEPARATE}"
+        if owner := self._stranger():
+            return f"this cluster has the CA of the cluster {owner}. {SEPARATE}"
         return ""
-    name = CA_NAME.fullmatch(certificate.subject.rfc4514_string())
-    related = [cluster.general.name]
-    if cluster.clone.source:
-        related.append(cluster.clone.source.stanza)
-    if cluster.other:
-        related.append(cluster.other.general.name)
-    return name[1] if name and name[1] not in related else ""
 
+    def _owner(self) -> str:
+        """Return the cluster that has created the CA, unless it is this one or unknown."""
+        try:
+            certificate = x509.load_pem_x509_certificate(self.secrets.ca.certificate.encode())
+        except ValueError:  # `ca_rotation.check` reports that
+            return ""
+        name = CA_NAME.fullmatch(certificate.subject.rfc4514_string())
+        return name[1] if name and name[1] != self.cluster.general.name else ""
 
-def _neighbors(inventory: Path) -> list[str]:
-    """Return the other inventories in a folder that have no secrets of their own, like this one.
+    def _stranger(self) -> str:
+        """Return the owner, unless it is the original of this clone, or its other site."""
+        source, other = self.cluster.clone.source, self.cluster.other
+        related = (source and source.stanza, other and other.general.name)
+        return "" if self._owner() in related else self._owner()
 
-    They are only read as text: to run one may need the credentials of another environment.
-    """
-    if inventory.suffix != ".py" or _has_own_secrets(inventory):
-        return []
-    imported = re.findall(r"^(?:from|import) (?:\w*\.)*(\w+)", _text(inventory), re.MULTILINE)
-    files = (each for each in inventory.parent.glob("*.py") if each.stem not in imported)
-    others = (each for each in files if each.name != inventory.name and _is_inventory(_text(each)))
-    return sorted(each.name for each in others if not _has_own_secrets(each))
+    def _is_copy(self) -> bool:
+        """Return whether the source is in this inventory's folder, or named after this cluster."""
+        is_beside = self.source.path.resolve().parent == self.inventory.parent.resolve()
+        is_named = self._is_named(self.cluster.general.name) or self._is_named(self.inventory.stem)
+        return is_named or (is_beside and not self.source.command)
+
+    def _is_named(self, name: str) -> bool:
+        place = self.source.command or self.source.path.name
+        return bool(re.search(rf"(?<![a-z0-9]){re.escape(name)}(?![a-z0-9])", place))
+
+    def _neighbors(self) -> list[str]:
+        """Return the other inventories in this one's folder that get the same source.
+
+        They are only read as text: to run one may need the credentials of another environment.
+        """
+        own = self.inventory
+        if self.is_chosen or own.suffix != ".py" or self._is_named(own.stem) or _names_source(own):
+            return []
+        imported = re.findall(r"^(?:from|import) (?:\w*\.)*(\w+)", _text(own), re.MULTILINE)
+        files = (each for each in own.parent.glob("*.py") if each.stem not in (own.stem, *imported))
+        others = [each for each in files if _is_inventory(_text(each)) and not _names_source(each)]
+        if self.source.path.resolve() == own.with_name(store.DEFAULT_FILE).resolve():
+            others = [
+                each for each in others if not each.with_name(store.file_of(each.stem)).exists()
+            ]
+        return sorted(each.name for each in others)
 
 
 def _is_inventory(text: str) -> bool:
@@ -89,10 +112,9 @@ def _is_inventory(text: str) -> bool:
     return bool(CLUSTER.search(text) and not is_script)
 
 
-def _has_own_secrets(inventory: Path) -> bool:
+def _names_source(inventory: Path) -> bool:
     settings = (folder / "group_data" / inventory.name for folder in (inventory.parent, Path()))
-    is_set = any(name in _text(path) for path in (inventory, *settings) for name in store.SETTINGS)
-    return is_set or inventory.with_name(store.file_of(inventory.stem)).exists()
+    return any(name in _text(path) for path in (inventory, *settings) for name in store.SETTINGS)
 
 
 def _text(path: Path) -> str:

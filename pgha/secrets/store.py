@@ -70,8 +70,7 @@ def source(
             return Source(command, Path(), store_command)
         if store_command:
             raise ClusterError(f"{store_name} is set without {command_name}", "Set both.")
-        file = values.get(file_name)
-        if file and (values is environment or file != DEFAULT_FILE):
+        if file := values.get(file_name):
             return Source("", _relative(parent / str(file)))
     # Each inventory in a folder gets its own file. Earlier releases had one for all of them.
     own, common = directory / file_of(name), directory / DEFAULT_FILE

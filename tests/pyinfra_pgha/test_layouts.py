@@ -59,6 +59,14 @@ def test_the_search_for_the_project_ends_with_the_repository(tmp_path):
     assert project_folder.of(inventory) == inventory.parent
 
 
+@pytest.mark.parametrize("sign", ["inventory.py", "wiki/.gitignore"])
+def test_the_folder_of_an_earlier_release_is_no_part_of_the_project_above(tmp_path, sign):
+    (tmp_path / "wiki/group_data").mkdir(parents=True)
+    (tmp_path / "config.py").write_text(CONFIG_LINE)
+    (tmp_path / sign).touch()
+    assert project_folder.of(tmp_path / "wiki/inventory.py") == tmp_path / "wiki"
+
+
 def test_a_run_that_finds_no_settings_says_where_it_has_looked(project):
     move_inventory(project, "inventories/production.py")
     project.deployed_with(haproxy_rw_port=5555)
@@ -73,7 +81,8 @@ def test_a_run_that_finds_no_settings_says_where_it_has_looked(project):
 
 
 def test_the_inventory_can_use_what_config_py_sets_up(project):
-    project.write("config.py", f"import os\n{CONFIG_LINE}\nos.environ['STAGE'] = 'eu'\n")
+    project.write("config.py", f"{CONFIG_LINE}\nimport stage\n")
+    project.write("stage.py", "import os\nos.environ['STAGE'] = 'eu'\n")
     text = (project.path / "inventory.py").read_text()
     project.write("inventory.py", f"{text}\n_stage = _os.environ['STAGE']\n")
     assert_deployed(project.pyinfra(CALL, "-y", f"--data={QUICK}"))
@@ -164,6 +173,18 @@ def test_a_misspelling_is_caught(project, file, line, hint):
     assert_refused(project.pyinfra(CALL), f"Did you mean {hint}")
 
 
+def test_a_misspelt_value_of_a_lasting_option_is_caught(project):
+    project.write("group_data/all.py", "restarts = 'sk_live_X'")
+    run = project.pyinfra(CALL)
+    assert_refused(run, "the setting restarts has an invalid value")
+    assert "sk_live_X" not in run.output
+
+
+def test_a_project_may_have_a_function_of_the_same_name(project):
+    project.write("k3s.py", "def deploy_cluster():\n    print('k3s')\ndeploy_cluster()\n")
+    assert project.run("pyinfra", "@local", "k3s.py", "-y").stdout == "k3s\n"
+
+
 # --- the call ---------------------------------------------------------------------------------
 
 STEPS = f"{HEAD}def database():\n    {CALL}def web():\n    server.shell('touch ran')\n"
@@ -195,6 +216,13 @@ def test_the_call_works_wherever_python_makes_it(with_tasks, name):
         in with_tasks.pgha(CALLS[name] + APP.replace('"env"', '"e"'), "drift").stdout
     )
     assert_deployed(with_tasks.pgha(CALLS[name], "deploy", "-y", f"--{QUICK}"))
+
+
+def test_pgha_does_not_run_a_script_that_cannot_make_the_call(project):
+    project.write("deploy.py", "from pyinfra import local\nlocal.shell('touch ran')\n")
+    run = project.run("pgha", "plan", "--phases=firewall")
+    assert (run.code, "so it is left out" in run.stderr) == (0, True)
+    assert not (project.path / "ran").exists()
 
 
 def test_the_command_line_can_name_the_function(project):

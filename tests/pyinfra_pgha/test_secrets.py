@@ -57,6 +57,26 @@ def test_a_password_is_saved_before_an_earlier_step_gets_it(project):
         assert f":{password}@" in (project.path / "env").read_text()
 
 
+@pytest.mark.parametrize("option", ["--serial", "--no-wait"])
+def test_steps_that_do_not_wait_get_no_unsaved_password(project, option):
+    (project.path / "secrets.yml").unlink()
+    assert_refused(project.pyinfra(APP, "-y", option), "there is no secrets.yml")
+
+
+def test_the_first_host_may_not_fail_after_the_others_have_left_the_saving_to_it(project):
+    project.use_bare_hosts()
+    (project.path / "secrets.yml").unlink()
+    late = """
+import gevent
+from pyinfra import inventory, state
+if host.name == "@fake/node1":
+    while len(state.ops[inventory.get_host("@fake/node2")]) < 3:
+        gevent.sleep(0.01)
+    state.fail_hosts({inventory.get_host(host.name)})
+"""
+    assert_refused(project.pyinfra(late + CALL, "-y", "--data=phases=certificates"), "hosts failed")
+
+
 # --- one cluster each -------------------------------------------------------------------------
 
 
@@ -97,9 +117,14 @@ def test_a_shared_file_works_until_a_rotation(environments):
     shared = environments.path / "inventories/secrets.yml"
     shutil.copy(environments.path / "old.yml", shared)
     run = deploy(environments, "staging")
-    assert (run.code, "production.py uses inventories/secrets.yml, too" in run.stderr) == (0, True)
+    assert (run.code, "shares inventories/secrets.yml with production.py" in run.stderr) == (
+        0,
+        True,
+    )
     assert_refused(deploy(environments, "production", "--data=rotate=all"), "cannot rotate")
-    assert_refused(deploy(environments, "staging", is_bare=True), "is also that of production.py")
+    assert_refused(
+        deploy(environments, "staging", is_bare=True), "may have the secrets of production.py"
+    )
     shutil.copy(shared, shared.with_name("secrets-staging.yml"))
     assert deploy(environments, "staging", "--data=rotate=all").code == 0
     assert shared.read_text() == (environments.path / "old.yml").read_text()
@@ -113,6 +138,27 @@ def test_a_new_cluster_does_not_take_the_secrets_of_another_one(project, setting
     assert (run.code, "has the CA of the cluster pgha" in run.stderr) == (0, True)
     project.use_bare_hosts()
     assert_refused(project.pyinfra(CALL), "belongs to the cluster pgha")
+
+
+def test_a_source_in_the_common_settings_is_shared_too(environments):
+    environments.write("group_data/all.py", "secrets_file = '../old.yml'")
+    assert_refused(deploy(environments, "staging", is_bare=True), "may have the secrets of")
+    assert_refused(deploy(environments, "production", "--data=rotate=all"), "cannot rotate")
+
+
+def test_only_a_copy_of_the_secrets_of_another_cluster_is_rotated(project):
+    (project.path / "shop").mkdir()
+    shutil.copy(project.path / "secrets.yml", project.path / "shop")
+    project.write("group_data/all.py", "cluster_name = 'wiki'\nsecrets_file = 'shop/secrets.yml'")
+    options = ("--dry", "-y", "--data=rotate=all")
+    assert_refused(project.pyinfra(CALL, *options), "also has the secrets of the cluster pgha")
+    project.write("group_data/all.py", "cluster_name = 'wiki'")
+    assert project.pyinfra(CALL, *options).code == 0
+
+
+def test_a_file_that_the_settings_name_is_used(tmp_path):
+    source = store.source({}, {"secrets_file": "secrets.yml"}, tmp_path, "production")
+    assert source.path == tmp_path / "secrets.yml"
 
 
 def test_a_clone_may_take_the_secrets_of_its_original(project):
