@@ -38,7 +38,7 @@ def deploy_cluster() -> None:
     if host.name in connection.down():
         return
     wait_for_all()
-    _calls()[inventory.get_host(host.name)] = patches.operations_of(host)[-1]
+    _calls()[inventory.get_host(host.name)] = patches.last_operation(host)
     if host.name in run.other_hosts():
         _report_without_cluster()
     else:
@@ -57,8 +57,7 @@ def include_deploy() -> None:
     local.include(run.deploy_script())
     if tasks.own_script and not has_called(host):
         _leave_out_script()
-        patches.operations_of(host).clear()
-        state.ops[host].clear()
+        patches.drop_operations(host)
         deploy("pgha")(deploy_cluster)()
 
 

@@ -287,7 +287,7 @@ def mask_debug_file(mask: Callable[[str], str]) -> None:
     UnexpectedMixin.get_exception = lambda self: mask(describe(self))
 
 
-# --- what is only read ------------------------------------------------------------------------
+# --- pyinfra's data, without a patch ----------------------------------------------------------
 
 
 def arguments_in_force(host: Host) -> dict[str, Any]:
@@ -295,6 +295,11 @@ def arguments_in_force(host: Host) -> dict[str, Any]:
     return dict(host.current_deploy_kwargs or {})
 
 
-def operations_of(host: Host) -> list[str]:
-    """Return the identifiers of the operations that a host will run, in their order."""
-    return host.op_hash_order
+def last_operation(host: Host) -> str:
+    """Return the identifier of the last operation that a script has added for a host."""
+    return host.op_hash_order[-1]
+
+
+def drop_operations(host: Host) -> None:
+    host.op_hash_order.clear()
+    state.ops[host].clear()
