@@ -8,6 +8,7 @@ sessions of the pooled port for some seconds, so that their clients see no error
 5000 end. The run ends when every member is healthy again and every HAProxy host routes writes to
 the new primary.
 
+--data anyway=yes overrides the refusals that only predict trouble.
 If the primary hangs, or with --data force=yes, the run does not wait for it, and all sessions end.
 """
 

@@ -17,6 +17,7 @@ from operations.util.reading import read_if_up
 from operations.util.screen import tell
 from operations.util.wait import within
 from pgha.cluster import Node
+from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.procedures import readiness
 from pgha.procedures.readiness import NOT_RUN
@@ -61,7 +62,10 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
 
     if not within(has_candidate, PATIENT_SECONDS):
         problems, hint = readiness.describe(found[candidates[0]])
-        guards.refuse("\n  ".join([f"cannot switch over to {candidates[0]}", *problems]), hint)
+        refusal = "\n  ".join([f"cannot switch over to {candidates[0]}", *problems])
+        if any(each.need == readiness.DATA for each in needs[candidates[0]]):
+            raise ClusterError(refusal, hint)
+        guards.refuse(refusal, hint)
     doubts = readiness.doubts(needs)
     for line in readiness.describe(doubts)[0]:
         tell(f"Warning: {line}.")

@@ -19,6 +19,7 @@ from pgha.cluster import Node
 from pgha.errors import ClusterError
 from pgha.safety import PatroniMember
 from pgha.systems.versions import Feature
+from pgha.tasks import command
 
 SCRIPT, UNIT = "/usr/local/bin/pgha-failover-slots", "pgha-failover-slots.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
@@ -110,12 +111,19 @@ def _has_changed(node: Node, replica: str) -> bool:
 
 def missing_copies(node: Node, primary: str, replica: str) -> list[str]:
     """Return the slots that would be lost if a replica became the primary now."""
-    if node.cluster.other and _is_in_recovery(node, primary):
+    original = read(LogicalSlots, on=primary, fresh=True, **node.server)
+    if original is None:
+        raise ClusterError(
+            f"cannot switch over: could not read the replication slots of {primary}",
+            "End some of its sessions if it has no free connection."
+            f" `{command('switchover', force='yes')}` may lose slots.",
+        )
+    if node.cluster.other and original["in_recovery"]:
         return []  # at a site that follows: PostgreSQL copies slots only from a primary
     copies = _read(node, replica)
     return [
         name
-        for name, slot in _read(node, primary).items()
+        for name, slot in original["slots"].items()
         if slot["survives"] and not slot["is_lost"]
         and not (name in copies and copies[name]["is_copy"])
     ]  # fmt: skip
@@ -138,11 +146,6 @@ def _is_configured(node: Node, primary: str) -> bool:
         return True  # unknown, so read the slots
     parameters = configuration.get("postgresql", {}).get("parameters", {})
     return bool(parameters.get("sync_replication_slots") == "on")
-
-
-def _is_in_recovery(node: Node, name: str) -> bool:
-    found = read(LogicalSlots, on=name, **node.server)
-    return found is not None and found["in_recovery"]
 
 
 def _read(node: Node, name: str) -> dict[str, LogicalSlot]:

@@ -150,7 +150,7 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
         return
     members = read_members(cluster) or []
     old, new = _plan(node, members, candidate)
-    others = [m.name for m in promotable(members) if m.name != old.name and not candidate]
+    others = [] if candidate else [m.name for m in members if _is_possible(node, members, m.name)]
     ready = readiness.require(node, members, [new.name, *others])
     if new.name not in ready:
         old, new = _plan(node, read_members(cluster) or [], ready[0])
@@ -253,6 +253,14 @@ def _follows(cluster: Cluster) -> bool:
 def _is_first(cluster: Cluster) -> bool:
     """Return whether this is the database host that acts for all, in a run that executes."""
     return bool(state.is_executing) and run.first_of(cluster.postgres_members)
+
+
+def _is_possible(node: Node, members: Sequence[PatroniMember], candidate: str) -> bool:
+    try:
+        _plan(node, members, candidate)
+    except ClusterError:
+        return False
+    return True
 
 
 def _plan(
