@@ -91,7 +91,7 @@ class TemporaryInstance(Fact[Start | None]):
     def command(self, bin_dir: str) -> StringCommand:
         return StringCommand(
             "if test -x", QuoteString(f"{bin_dir}/postgres"), "; then",
-            f"echo MemTotal: $({MEMORY}); grep -E '^(CommitLimit|HugePages_Total):' /proc/meminfo;"
+            f"echo MemTotal: $({MEMORY}); grep -E '^(CommitLimit|Huge[Pp]ages)' /proc/meminfo;"
             f" echo overcommit $(cat /proc/sys/vm/overcommit_memory); {_RUN}; fi",
         )  # fmt: skip
 
@@ -110,6 +110,7 @@ class TemporaryInstance(Fact[Start | None]):
                 if values["overcommit"] == "2"
                 else None,
                 huge_pages=int(values["HugePages_Total"]),
+                page_kib=int(values.get("Hugepagesize", 2048)),
             ),
         )
 

@@ -130,8 +130,7 @@ class Trial:
         huge_pages, memory = self._value("huge_pages"), HostMemory.here()
         is_asked = huge_pages == "on" or memory.huge_pages
         pages = int(self._value("shared_memory_size_in_huge_pages")) if is_asked else 1
-        size = self._value("huge_page_size") if huge_pages == "on" else "0"
-        if found := shortage("this host", memory, needed_mib, pages, huge_pages, size):
+        if found := shortage("this host", memory, needed_mib, pages, huge_pages):
             raise Refusal(found.problem)
 
     def _require_log_directory(self, path: Path) -> None:

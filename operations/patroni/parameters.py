@@ -118,9 +118,7 @@ def require_start(
             "Correct postgresql_access_rules or postgresql_ldap.",
         )
     huge_pages = str(parameters.get("huge_pages", "try"))
-    size = str(parameters.get("huge_page_size", 0))
-    needed_mib, needed_pages = start["memory_mib"], start["huge_pages"]
-    if found := shortage(name, start["host"], needed_mib, needed_pages, huge_pages, size):
+    if found := shortage(name, start["host"], start["memory_mib"], start["huge_pages"], huge_pages):
         raise ClusterError(*found)
     return True
 

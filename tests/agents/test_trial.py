@@ -120,8 +120,9 @@ for line in ("", "", "work_mem = much\\n", ""):
 
 def test_huge_pages_of_another_size_are_not_compared_with_the_default_ones():
     host = HostMemory(total_mib=8192, commit_limit_mib=None, huge_pages=0)
-    assert shortage("node1", host, 1100, 2, "on", "1GB") is None
-    assert shortage("node1", host, 1100, 550, "on", "0")
+    assert shortage("node1", host, 1100, 2, "on") is None
+    assert shortage("node1", host, 1100, 550, "on")
+    assert shortage("node1", host, 99999, 98, "on")
 
 
 def test_the_trial_may_open_as_many_files_as_patroni(server):
