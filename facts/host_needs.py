@@ -22,7 +22,7 @@ FILE_OPTIONS = "filename|passfile|sslcert|sslkey|sslrootcert|sslcrl"
 IS_DUE = "oid >= CASE current_database() WHEN 'postgres' THEN 0 ELSE 16384 END"
 
 # Any role can set local_preload_libraries, and a superuser's LOAD accepts any file. So only the
-# libraries that a superuser has chosen are loaded.
+# libraries that a superuser has chosen are loaded. Values beyond ASCII can have any encoding.
 OF_SERVER = rf"""
 WITH parameter (object, name, value) AS (
     (SELECT DISTINCT ON (lower(name)) name, lower(name), setting
@@ -31,7 +31,8 @@ WITH parameter (object, name, value) AS (
         substr(entry, length(name) + 2)
     FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole
     LEFT JOIN pg_database d ON d.oid = setdatabase,
-        unnest(setconfig) entry, split_part(entry, '=', 1) name)
+        unnest(setconfig) entry, split_part(entry, '=', 1) name
+    WHERE entry ~ '^[ -~]*$')
 SELECT 'database ' || datname, 'locale', name, format({SET}, 'lc_time', name)
 FROM pg_database, unnest(ARRAY[datcollate, datctype]) name
 UNION SELECT 'tablespace ' || spcname, 'directory', path, format('SELECT pg_ls_dir(%L)', path)
@@ -151,7 +152,7 @@ class HostLacks(EachDatabase[Lack]):
             "{ messages=$({",
             super().command(psql, port),
             "; } 2>&1 >&3);",
-            r"""printf '%s\n' "$messages" | sed 's/^/ /'; } 3>&1""",
+            r"""printf '%s\n' "$messages" | LC_ALL=C tr -cd '\n -~' | sed 's/^/ /'; } 3>&1""",
         )
 
     @override

@@ -18,6 +18,7 @@ SCRIPT = Path(__file__).with_suffix(".sql").read_text()
 MARK = "bait"
 # A parameter gets another value in each database. No list of values is longer than this.
 ROUNDS = 11
+LATIN1 = "ENCODING LATIN1 LOCALE 'C' LOCALE_PROVIDER libc"
 UNBAITED = f"""
 SELECT format('SELECT %L WHERE NOT EXISTS (SELECT FROM %s WHERE %I::text ~ %L)',
     concat(attrelid::regclass, '.', attname), attrelid::regclass, attname, '{MARK}')
@@ -75,7 +76,8 @@ def fill(sql: Sql, folder: str) -> list[str]:
         sql(f"""
             SELECT {variables} \\gset
             CREATE ROLE {role} LOGIN;
-            CREATE DATABASE {role} OWNER {role} TEMPLATE template0 COLLATION_VERSION :'bait';
+            CREATE DATABASE {role} OWNER {role} TEMPLATE template0 COLLATION_VERSION :'bait'
+                {LATIN1 if number % 2 else ""};
             \\connect -reuse-previous=on {dbname(name)}
             SET bait.options = :'options';
             {SCRIPT}

@@ -50,7 +50,7 @@ DECLARE
     bait text := current_setting('bait.name');
     path text := current_setting('bait.path');
     round int := current_setting('bait.round');
-    texts text[] := ARRAY[bait, quote_ident(bait)];
+    texts text[] := ARRAY[bait || chr(233), quote_ident(bait || chr(233))];
     statement text;
 BEGIN
     FOR statement IN
