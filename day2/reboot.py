@@ -2,7 +2,7 @@
 
     pyinfra inventory.py day2/reboot.py -y --data reboot_host=node3
 
-It refuses to start unless the cluster is healthy.
+It refuses to start unless the other hosts are healthy; --data anyway=yes overrides that.
 """
 
 from operations import preflight, status

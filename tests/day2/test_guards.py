@@ -14,6 +14,7 @@ pytestmark = pytest.mark.slow
 SWITCHOVER, RESTORE = "switchover @fake/node3", "restore latest --confirm pgha"
 RESTART, REBOOT = "restart @fake/node3", "reboot @fake/node3 -y"
 UPGRADE, MAJOR = "upgrade -y", "upgrade --major 19 --confirm pgha"
+LOGICAL = {"postgresql_parameters": {"wal_level": "logical"}}
 ALL = ("node1", "node2", "node3")
 
 
@@ -31,6 +32,7 @@ OUTAGES = [
     (SWITCHOVER, with_fault("no test", *ALL)),
     (SWITCHOVER, {"faults": {"node2": ["no test"], "node3": ["archive"]}}),
     (SWITCHOVER, with_fault("gate", "node2")),
+    ("switchover", {"faults": {"node1": ["no test"], "node3": ["lag"]}}),
     (RESTART, stopped("node3")),
     (RESTART, stopped("node1", "node3")),
     (RESTART, {"primary": "", **stopped(*ALL)}),
@@ -59,7 +61,7 @@ PREDICTIONS = [
     (REBOOT, with_fault("transaction", "node2"), "has been open for 900 s"),
     (REBOOT, {"down": ["node1"]}, "node1 is down"),
     (UPGRADE, with_fault("gate", "node1", "node3"), "could not take over"),
-    (UPGRADE, stopped("node1"), "node1 is stopped"),
+    ("switchover", {"faults": {"node1": ["gate"], "node3": ["lag"]}}, "node1 could not take over"),
     (MAJOR, {"unstartable": ["node3"]}, "would not start again"),
     (RESTORE, with_fault("space", "node1"), "a second copy"),
 ]
@@ -69,6 +71,10 @@ DANGERS = [
     (SWITCHOVER, stopped("node3"), "node3 is not streaming"),
     (SWITCHOVER, {"has_quorum": False}, "no quorum"),
     (REBOOT, {"primary": ""}, "primary"),
+    (SWITCHOVER, with_fault("data", "node3"), "node3 could not take over (data)"),
+    (SWITCHOVER, with_fault("no session", "node2"), "could not read the replication slots"),
+    (UPGRADE, stopped("node1"), "node1 is stopped"),
+    (UPGRADE, with_fault("etcd", "node1"), "is not healthy"),
     (MAJOR, with_fault("lag", "node3"), "node3 lags"),
     (MAJOR, stopped("node3"), "node3 is stopped"),
 ]
@@ -80,7 +86,10 @@ def pgha(tmp_path, secrets_file):
 
     def run(line: str, state: dict[str, Any]):
         words = shlex.split(line)
-        return simulate_pgha(*words, folder=tmp_path, settings={}, updates=["patroni"], **state)
+        settings = LOGICAL if words[0] == "switchover" else {}
+        return simulate_pgha(
+            *words, folder=tmp_path, settings=settings, updates=["patroni"], **state
+        )
 
     return run
 
@@ -110,7 +119,13 @@ def test_a_danger_to_data_has_none(pgha, line, state, problem):
     assert "--anyway" not in run.output
 
 
+def test_a_reboot_fails_if_its_member_does_not_return(pgha):
+    run = pgha(REBOOT, stopped("node3") | with_fault("lasting", "node3"))
+    assert run.code == 1
+    assert "a healthy cluster" in run.output
+
+
 def test_the_manual_has_each_command_with_the_override():
     page = (ROOT / "docs/maintenance.md").read_text().partition("## Override a refusal")[2]
-    names = {name for name, task in TASKS.items() if "anyway" in task.options and not task.when}
+    names = {name.split()[0] for name, task in TASKS.items() if "anyway" in task.options}
     assert {name for name in names if f"`{name}`" not in page.partition("\n## ")[0]} == set()

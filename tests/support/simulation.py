@@ -56,7 +56,7 @@ from tests.support.clusters import ADDRESSES
 PREFIX = "@fake/"
 NODES = ("node1", "node2", "node3")
 PLAN = MajorPlan(18, 19, f"{PREFIX}node2", f"{PREFIX}node3", "7", "2026-03-01 12:00:00 UTC")
-NEEDS = {"gate": TAKE_OVER, "start": RETURN, "archive": ARCHIVE}
+NEEDS = {"gate": TAKE_OVER, "data": TAKE_OVER, "start": RETURN, "archive": ARCHIVE}
 PROMPTED = "prompted_sudo_password"
 
 is_reading: list[str] = []
@@ -186,6 +186,9 @@ class Simulation:
     def HostLacks(self, host: str, **__: Any) -> list[Lack] | None:
         optional = Lack("app", "a foreign server", "file", ".pgpass", "58P01", "no such file")
         return None if self.has(host, "no test") else [optional]
+
+    def LogicalSlots(self, host: str, **__: Any) -> dict[str, Any] | None:
+        return None if self.has(host, "no session") else {"in_recovery": False, "slots": {}}
 
     def PoolerRows(self, _: str, **__: Any) -> list[Any]:
         return []
@@ -372,6 +375,9 @@ class Simulation:
             self.etcd = sorted({*self.etcd, host})
         elif "--unit pgha-install-updates" in command:
             self.outdated[host] = ["patroni"] * ("patroni" in self.updates and host in NODES)
+        elif "systemctl reboot" in command and not self.has(host, "lasting"):
+            self.states.pop(host, None)
+            self.faults.pop(host, None)
         elif "systemctl start pgha-upgrade" in command:
             self.upgrade.setdefault(host, "waiting")
         elif "pgha-upgrade/pools" in command:

@@ -94,7 +94,7 @@ def _warn(cluster: Cluster, name: str) -> None:
         if ask(f"{outage}. {text}. Continue? [y/N]").lower() not in ("y", "yes"):
             guards.refuse(
                 f"cannot reboot {name} while {outage}. {text}",
-                "Repair that first, or confirm this at a terminal. -y is not enough.",
+                "Repair that first, or confirm this at a terminal.",
             )
     elif text:
         tell(f"Warning: {text}.")

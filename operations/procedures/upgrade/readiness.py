@@ -21,15 +21,15 @@ from pgha.text import size
 NO_PRIMARY = "no primary is running"
 
 accepted = per_run(set[tuple[str, str]])
-"""The problems with which this run has begun, by host and kind. It does not wait for their end."""
+"""The problems with which a reboot has begun, by host and kind. It does not wait for their end."""
 
 
-def require_ready(node: Node, action: str, rebooting: str = "", needs_all: bool = False) -> str:
+def require_ready(node: Node, action: str, rebooting: str = "") -> str:
     """Return the primary's name, or refuse (ClusterError) to begin.
 
     + action: what is refused, such as "upgrade"
-    + rebooting: the host whose own problems are no obstacle, since its reboot may end them
-    + needs_all: a member that is behind could lose commits, so there is no override
+    + rebooting: the only host that stops. Its own problems are no obstacle, since its reboot may
+      end them. An upgrade stops each member in turn, so it would leave one copy of the data.
     """
     members = read_members(node.cluster)
     hint = (
@@ -39,7 +39,7 @@ def require_ready(node: Node, action: str, rebooting: str = "", needs_all: bool 
     if not (primary := leader(members)):
         raise ClusterError(f"cannot {action}: {NO_PRIMARY}", hint)
     for (name, kind), problem in _problems(node.cluster, members).items():
-        if needs_all:
+        if not rebooting:
             raise ClusterError(f"cannot {action}: {problem}", hint)
         if name != rebooting:
             guards.refuse(f"cannot {action}: {problem}", hint)
@@ -48,6 +48,13 @@ def require_ready(node: Node, action: str, rebooting: str = "", needs_all: bool 
             run.absent.add(name)
     _refuse_long_work(node, action)
     return primary.name
+
+
+def expect_healthy(name: str) -> None:
+    """Wait for this host from now on, although the run has begun with its problems."""
+    if (name, "state") in accepted():
+        run.absent.discard(name)
+    accepted().difference_update([key for key in accepted() if key[0] == name])
 
 
 def _refuse_long_work(node: Node, action: str) -> None:

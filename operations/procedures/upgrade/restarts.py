@@ -7,7 +7,7 @@ from facts.files import FilesAndUnits
 from facts.services import OutdatedServices
 from operations import Commands, operation, pgbouncer, run
 from operations.patroni import next_start
-from operations.procedures.upgrade.readiness import read_members
+from operations.procedures.upgrade.readiness import expect_healthy, read_members
 from operations.util import files
 from operations.util.errors import readable
 from operations.util.reading import read
@@ -67,6 +67,8 @@ def reboot(node: Node) -> Commands:
         "this host to start again", is_back, REBOOT_SECONDS,
         "Look at its console. When it is back, run this again to continue.",
     )  # fmt: skip
+    if state.is_executing:
+        expect_healthy(node.name)
 
 
 def _require_stoppable(node: Node) -> None:

@@ -108,7 +108,7 @@ def _require_deployed(node: Node) -> None:
 @once
 def _new_plan(node: Node, new: int) -> MajorPlan:
     cluster, old = node.cluster, node.platform.postgresql_version
-    primary = readiness.require_ready(node, "upgrade", needs_all=True)
+    primary = readiness.require_ready(node, "upgrade")
     for name, progress in _all_progress(node).items():
         if progress.obstacle not in ("", LINKED_WAL if cluster.postgresql.wal_dir else ""):
             raise ClusterError(
