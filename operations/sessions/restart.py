@@ -104,20 +104,24 @@ def _wait_until_streaming(cluster: Cluster, name: str, source: str) -> None:
     patronictl also calls a copy complete that has failed. And a replica that cannot stream stays in
     archive recovery, where it may even get new WAL.
     """
+    primary = _status(cluster, source, source)
+    member = PatroniMember(name, "replica", "unreachable")
 
     def last_error(seconds: int) -> Cause:
         return read_if_up(LastError, name, fresh=True, unit="patroni", seconds=seconds) or Cause()
 
     def is_streaming() -> bool:
-        # Patroni also reports this state for a moment during each attempt that fails.
-        return _status(cluster, name, source).is_healthy and not last_error(2).is_fatal
+        # Patroni also reports this state during each attempt that fails, and on an old timeline.
+        nonlocal member
+        member = _status(cluster, name, source)
+        is_current = member.is_delayed or (member.timeline or 0) >= (primary.timeline or 0)
+        return member.is_healthy and is_current and not last_error(2).is_fatal
 
     def has_progress() -> bool:
         return (_status(cluster, name, source).replayed or 0) > (member.replayed or 0)
 
     with step("wait for PostgreSQL"):
         has_streamed = within(is_streaming, START_SECONDS)
-        member = _status(cluster, name, source)
         # Until its data is consistent, a member reports no position.
         is_working = has_streamed or member.state in BUSY or within(has_progress, PROGRESS_SECONDS)
     if has_streamed:
