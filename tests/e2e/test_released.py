@@ -25,6 +25,7 @@ RELEASES = {
     "f4a13fa9": "debian13-pg17",
     "c25e9d6c": "debian13-pg17",
     "ac796491": "debian13-pg17",
+    "8942efbd": "debian13-pg17",
 }
 HAPROXY = bed.HOSTS["haproxy"].address
 STREAMS = "SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'"
