@@ -158,7 +158,7 @@ def every_fault(cluster: Cluster) -> dict[str, Fault]:
         faults[f"stopped PostgreSQL {name}"] = becomes(name, "stopped")
     for name in replicas:
         faults[f"waiting {name}"] = becomes(name, "waiting")
-    etcd, proxy = cluster.etcd_members[-1].name, cluster.haproxy_hosts[-1].name
-    for job, name in {"etcd": etcd, "haproxy": proxy, "pgbouncer": proxy}.items():
-        faults[f"stopped {job} {name}"] = stopped(name, job)
+    for job, group in {"etcd": "etcd", "haproxy": "haproxy", "pgbouncer": "haproxy"}.items():
+        for host in cluster.group(group)[-2:]:
+            faults[f"stopped {job} {host.name}"] = stopped(host.name, job)
     return faults

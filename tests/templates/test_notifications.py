@@ -4,6 +4,7 @@ Each case is a cluster of its own, and all of them share one Alertmanager.
 """
 
 import re
+from collections import defaultdict
 from collections.abc import Sequence
 from itertools import chain, permutations
 from pathlib import Path
@@ -235,6 +236,15 @@ def test_a_disk_that_was_reported_is_reported_again_when_it_is_full(tmp_path: Pa
     }
 
 
+def test_a_large_disk_with_gigabytes_left_is_not_full(tmp_path: Path) -> None:
+    m = Metrics(cluster_with(monitoring_networks=["10.2.0.0/24"]), minutes=6)
+    m.set("node_filesystem_size_bytes", "node1", 1e13, **DISK)
+    m.set("node_filesystem_avail_bytes", "node1", 9e9, 0, **DISK)
+    m.set("pgha_disk_free_ratio", "node1", 0, 0, mountpoint="/data", of="space")
+    fired = outages.alerts([m], server.alerts(m.cluster), tmp_path)
+    assert [each.summary for each in fired] == [ALMOST_FULL.format("node1")]
+
+
 @pytest.mark.parametrize(("seconds", "alerts"), [(240, []), (330, ["DiskAlmostFull"])])
 def test_temporary_files_may_fill_a_disk_for_some_minutes(seconds, alerts, tmp_path) -> None:
     m = Metrics(cluster_with(monitoring_networks=["10.2.0.0/24"]), minutes=7)
@@ -293,7 +303,11 @@ def pages(cluster: Cluster, cases: Sequence[tuple[str, ...]], folder: Path) -> l
     text = yaml.safe_dump({"groups": [{"name": "all", "rules": critical}]})
     firing = outages.firing_at_the_end(every, text, folder)
     alerts = [each | {"cluster": str(n)} for n, own in enumerate(firing) for each in own]
-    sent = alertmanager.not_held_back(alerts, folder)
+    # PagerDuty opens one incident for a group, so a second alert in it would wake no one.
+    keys, incidents = alertmanager.documented("pagerduty")["route"]["group_by"], defaultdict(list)
+    for each in alertmanager.not_held_back(alerts, folder):
+        incidents[tuple(map(each.get, keys))].append(each)
+    sent = [first for first, *others in incidents.values() if not others]
     return [
         {page(each, case[-1]) for each in sent if each["cluster"] == str(number)}
         for number, case in enumerate(cases)
