@@ -113,10 +113,10 @@ class PgbackrestInfo(PgbackrestFact[Repository | None]):
 
 
 class RepositoryInfo(PgbackrestInfo):
-    """Return the same of one repository, which is unreadable if it takes more than some seconds."""
+    """Read only one repository. It counts as unreadable if it does not answer in time."""
 
     @override
-    def command(self, stanza: str, repository: int = 1, seconds: int = 0) -> StringCommand:
+    def command(self, stanza: str, repository: int = 1, seconds: int = 3) -> StringCommand:
         late = {"code": None, "message": f"the repository does not answer within {seconds} s"}
         answer = shlex.quote(json.dumps([{"status": late}]))
         info = f"{LIMIT} {seconds} {INFO} --repo={repository} --stanza={shlex.quote(stanza)} info"

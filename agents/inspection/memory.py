@@ -49,7 +49,7 @@ class Memory:
     def _state(self, path: str) -> Sequence[object]:
         """Each write, and each change of an owner, a mode or a folder's entries, sets a ctime.
 
-        Of a folder on another host, a listing has the names, sizes and times.
+        On another host, only the names, sizes and times of a folder's files are known.
         """
         if not self.repository.directory:
             return sorted(self.repository.listing(path, "--recurse").items())

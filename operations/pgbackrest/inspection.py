@@ -1,6 +1,8 @@
 """Install and call agents/inspection, which finds the backups that cannot be restored."""
 
 import shlex
+from collections.abc import Iterable
+from itertools import pairwise
 from operator import itemgetter
 
 from agents import inspection as agent
@@ -41,8 +43,11 @@ def find(cluster: Cluster, catalog: Catalog | None) -> dict[int, Damage | None]:
     return {n: read(RepositoryDamage, arguments=arguments(cluster, n)) for n in numbers}
 
 
-def known(cluster: Cluster, number: int, on: str, seconds: int) -> Damage:
-    """Return the damage that an inspection finds in some seconds, or else that of the last one."""
+def known(cluster: Cluster, number: int, on: str, seconds: int, labels: Iterable[str]) -> Damage:
+    """Return the damage that an inspection finds in some seconds, or else that of the last one.
+
+    + labels: of all backups, also those that were taken since
+    """
     if seconds:
         damage = read(RepositoryDamage, on, arguments=arguments(cluster, number), seconds=seconds)
         # Without a label, the inspection has not seen the backups.
@@ -51,7 +56,14 @@ def known(cluster: Cluster, number: int, on: str, seconds: int) -> Damage:
     # Without a repository host, the members take turns.
     names = (each.name for each in cluster.backup_hosts if each.name in run.active_hosts())
     reports = (read_if_up(LastInspection, name, repository=number) for name in names)
-    return max(filter(None, reports), key=itemgetter(0), default=(0, {}))[1]
+    damage = {**max(filter(None, reports), key=itemgetter(0), default=(0, {}))[1]}
+    for previous, label in pairwise(sorted(labels)):
+        full = label.partition("_")[0]
+        base = {"D": full, "I": previous}.get(label[-1], "")
+        # Damaged files are named with their backup. A later backup needs no earlier WAL.
+        if full in damage.get(base, ""):
+            damage.setdefault(label, damage[base])
+    return damage
 
 
 def hint(repository: str) -> str:

@@ -54,7 +54,8 @@ def find(cluster: Cluster) -> tuple[str, list[str]]:
         if info and info["backups"]:
             backups += info["backups"]
             seconds = _inspection_seconds(cluster, number)
-            damage[number] = inspection.known(cluster, number, source, seconds)
+            labels = (backup["label"] for backup in info["backups"])
+            damage[number] = inspection.known(cluster, number, source, seconds, labels)
         elif not info or info["unreadable"]:
             errors.append(info["unreadable"] if info else f"pgBackRest on {source} does not answer")
     problems = list[str]()

@@ -4,6 +4,7 @@ from typing import Any
 
 import pytest
 
+from operations.pgbackrest import inspection
 from operations.procedures.restore.source import BackupSource, choose_path
 from pgha.procedures.restore.pitr import Archive, Backup
 from pgha.procedures.restore.targets import parse_target
@@ -63,6 +64,28 @@ def test_a_damaged_backup_without_a_replacement_is_not_refused(target, found, en
 )
 def test_what_is_unknown_or_repaired_is_no_damage(found, earlier) -> None:
     assert chosen("latest", found, earlier) == (NEW, "")
+
+
+def test_a_damaged_backup_that_would_be_tried_second_is_named() -> None:
+    assert chosen("xid:734", {OLD: EMPTY})[1].startswith(f"backup {OLD} is damaged")
+
+
+@pytest.mark.parametrize(
+    ("damaged", "cause", "inherited"),
+    [
+        ("F", f"the folder of {NEW} is missing", ["F_1I", "F_2I", "F_3D", "F_4I"]),
+        ("F_1I", f"{NEW}_1I/bundle/1 is empty", ["F_2I"]),
+        ("F", "WAL segment …0000000000000003 is missing", []),
+    ],
+)
+def test_later_backups_inherit_the_damage_of_what_they_build_on(damaged, cause, inherited) -> None:
+    cluster, day = cluster_with(), NEW.removesuffix("F")
+    labels = [day + each for each in ("F", "F_1I", "F_2I", "F_3D", "F_4I")] + ["20260303-010000F"]
+    facts = {"LastInspection": (1, {day + damaged: cause})}
+    host = harness.FakeHost("pgbackrest", facts, cluster, harness.Outcome())
+    with harness._fake_pyinfra({}, cluster, host):
+        damage = inspection.known(cluster, 1, "pgbackrest", 0, labels)
+    assert damage == {day + each: cause for each in (damaged, *inherited)}
 
 
 @pytest.mark.parametrize("source", [{"as_of": "2026-03-02 10:00:00+00"}, {"config": "/source"}])

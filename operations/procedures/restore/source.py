@@ -187,14 +187,16 @@ def choose_path(
     path = find_path(target, every, archive, now)
     if source.config or source.as_of:  # the inspection reads only this cluster's present files
         return path, []
-    damage = inspection.known(run.cluster(), source.number, source.host, INSPECTION_SECONDS)
-    if (label := path.backups[0].label) not in damage:
+    labels = (backup.label for backup in every)
+    damage = inspection.known(run.cluster(), source.number, source.host, INSPECTION_SECONDS, labels)
+    label = next((backup.label for backup in path.backups if backup.label in damage), "")
+    if not label:
         return path, []
     intact = [backup for backup in every if backup.label not in damage]
     with suppress(ClusterError):
         path = find_path(target, intact, archive, now)
     problem = f"backup {label} is damaged: {damage[label]}"
-    if path.backups[0].label != label:
+    if all(backup in intact for backup in path.backups):
         return path, [f"{problem}; the last intact one, {path.backups[0].label}, is used instead"]
     last = max(intact, key=lambda backup: backup.stop_time, default=None)
     others = f"the last intact one is {last.label}" if last else "no other one is intact"
