@@ -26,6 +26,12 @@ IS_SERVICE = (
     " AND rolconnlimit = -1 AND coalesce(rolvaliduntil, 'infinity') = 'infinity'"
 )
 SERVICE = f"{ORDINARY} NOREPLICATION LOGIN PASSWORD NULL CONNECTION LIMIT -1 VALID UNTIL 'infinity'"
+REWIND_FUNCTIONS = [
+    "pg_ls_dir(text, boolean, boolean)",
+    "pg_stat_file(text, boolean)",
+    "pg_read_binary_file(text)",
+    "pg_read_binary_file(text, bigint, bigint, boolean)",
+]
 # An adopted server can have applications in the database postgres.
 HAS_APPLICATIONS = (
     "EXISTS (SELECT FROM pg_class JOIN pg_roles ON pg_roles.oid = relowner"
@@ -209,8 +215,7 @@ SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
     FROM own WHERE rolname <> 'postgres'
     AND NOT ({IS_ORDINARY} AND rolreplication = (rolname = 'replicator'))
     UNION SELECT format('GRANT EXECUTE ON FUNCTION %s TO rewind_user;', name)
-    FROM own, unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
-        'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) name
+    FROM own, unnest(ARRAY{REWIND_FUNCTIONS}) name
     WHERE rolname = 'rewind_user'
     AND (rolsuper OR NOT has_function_privilege(own.oid, name, 'EXECUTE'))
 ) AS statements (statement) WHERE NOT pg_is_in_recovery()
@@ -256,7 +261,7 @@ class AlteredParameters(Query[list[str] | None]):
 
 
 class FileParameters(Query[dict[str, tuple[str, str]] | None]):
-    """Return for each parameter the file that has the last word, and a hash of its value there.
+    """Return for each parameter the last file that sets it, and a hash of its value there.
 
     Values can be secrets. pg_settings would hide those that the session sets itself.
     """

@@ -53,14 +53,17 @@ ACCESS = (
     "CREATE SCHEMA IF NOT EXISTS pgbouncer;",
     "ALTER SCHEMA pgbouncer OWNER TO postgres;",
     REVOKE_TEMPORARY,
-    # Unlike CREATE OR REPLACE, this also resets the function's owner and privileges.
-    "BEGIN; DROP FUNCTION IF EXISTS pgbouncer.verifier(text);",
-    "CREATE FUNCTION pgbouncer.verifier(role text)"
+    "CREATE OR REPLACE FUNCTION pgbouncer.verifier(role text)"
     " RETURNS TABLE (rolname text, rolpassword text) LANGUAGE sql STABLE SECURITY DEFINER"
     f" SET search_path = {SEARCH_PATH} AS $${VERIFIER}$$;",
+    "ALTER FUNCTION pgbouncer.verifier(text) OWNER TO postgres;",
     "REVOKE ALL ON FUNCTION pgbouncer.verifier(text) FROM PUBLIC;",
+    "SELECT format('REVOKE ALL ON FUNCTION %s FROM %s CASCADE', oid::regprocedure,"
+    " grantee::regrole) FROM pg_proc, aclexplode(proacl)"
+    " WHERE oid = 'pgbouncer.verifier(text)'::regprocedure"
+    " AND grantee NOT IN (proowner, 'pgbouncer'::regrole) \\gexec",
     "GRANT USAGE ON SCHEMA pgbouncer TO pgbouncer;",
-    "GRANT EXECUTE ON FUNCTION pgbouncer.verifier(text) TO pgbouncer; COMMIT;",
+    "GRANT EXECUTE ON FUNCTION pgbouncer.verifier(text) TO pgbouncer;",
 )
 
 

@@ -75,7 +75,7 @@ def manual_parameters(member: str, members: Mapping[str, Parameters]) -> list[st
         if file.endswith(ALTER_SYSTEM):
             lines.append(f"ALTER SYSTEM has set {name}")
         elif others:
-            lines.append(f"{name} in {file} is not the same on {listed(others)}")
+            lines.append(f"{name} in {file} differs from {listed(others)}")
     return lines
 
 

@@ -21,7 +21,7 @@ def exempt_roles(node: Node) -> Commands:
     fact, arguments = request(node)
     statements = read(fact, **arguments)
     if statements:
-        # No replica may be able to confirm this before it is done.
+        # The replicas may need these privileges before they can confirm a commit.
         yield postgresql.sql(node, ["SET synchronous_commit = local;", *statements])
     else:
         host.noop("nothing to change")

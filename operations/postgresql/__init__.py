@@ -10,7 +10,7 @@ from pyinfra.api import StringCommand
 
 from facts.archive import SwitchedWal
 from facts.patroni import PrimaryTimeline
-from facts.postgresql import LoginError, StoredVerifiers, Verifiers
+from facts.postgresql import REWIND_FUNCTIONS, LoginError, StoredVerifiers, Verifiers
 from operations import Commands, operation, run
 from operations.util.errors import refuse_or_skip
 from operations.util.reading import read, read_if_up
@@ -34,7 +34,8 @@ LOG_NOTHING = (
 SYSTEM_ROLES = ["postgres", "replicator", "rewind_user"]
 CREATE = {
     "replicator": "CREATE ROLE replicator LOGIN REPLICATION;",
-    "rewind_user": "CREATE ROLE rewind_user LOGIN;",
+    "rewind_user": "CREATE ROLE rewind_user LOGIN;"
+    f" GRANT EXECUTE ON FUNCTION {', '.join(REWIND_FUNCTIONS)} TO rewind_user;",
 }
 # A replica that replays WAL at all is at most a second or two behind.
 REPLAYED_SECONDS = 120.0
@@ -47,7 +48,7 @@ REPLAY_HINT = (
 def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True) -> Commands:
     """Set the passwords of the superuser, replication and rewind roles where they differ.
 
-    A role that was dropped is created again; `limits.exempt_roles` gives it its privileges.
+    A role that was dropped is created again.
 
     + has_replicas: False if there is no replica yet that could acknowledge the commit
 

@@ -57,6 +57,12 @@ def test_pgbouncer_gets_no_verifier_of_a_role_with_replication(server):
     assert server.sql(f"ALTER ROLE app REPLICATION; {query}") == OF_NO_PASSWORD
 
 
+def test_default_privileges_and_views_do_not_stop_a_repair(server):
+    server.sql(f"ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO app; {GRANT}")
+    assert is_granted(access(server))
+    server.sql(f"CREATE VIEW v AS SELECT * FROM pgbouncer.verifier('app'); {GRANT}")
+
+
 def test_a_changed_search_path_is_noticed(server):
     server.sql(f"{GRANT} ALTER FUNCTION pgbouncer.verifier SET search_path = pg_catalog")
     assert not is_granted(access(server))

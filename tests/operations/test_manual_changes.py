@@ -103,7 +103,7 @@ def test_a_parameter_that_differs_between_members_is_named_with_its_file() -> No
     base = server.data / "postgresql.base.conf"
     assert "secret" not in str(members)
     assert [drift.manual_parameters(name, members) for name in members] == [
-        [f"temp_file_limit in {base} is not the same on node2 and node3"],
-        [f"app.key in {server.data}/postgresql.conf is not the same on node1 and node3"],
+        [f"temp_file_limit in {base} differs from node2 and node3"],
+        [f"app.key in {server.data}/postgresql.conf differs from node1 and node3"],
         ["ALTER SYSTEM has set work_mem"],
     ]
