@@ -9,7 +9,7 @@ it. It refuses to start unless the cluster is healthy. If a run is interrupted, 
 continues it.
 """
 
-from operations import checks, preflight, run, status
+from operations import checks, preflight, status
 from operations.procedures import upgrade
 from operations.procedures.upgrade import planning
 from pgha.tasks import command
@@ -19,8 +19,7 @@ steps = planning.plan_upgrade(node)
 
 if steps:
     upgrade.take_steps(node, secrets, steps)
-    run.barrier("health checks")
-    checks.check_cluster(node, secrets)
+    checks.check_changed_cluster(node, secrets)
     status.print_note(
         f"Now run {command('deploy')}: it updates extensions, and uses what new versions offer."
     )

@@ -36,6 +36,7 @@ from operations.checks.report import print_report
 from operations.checks.result import NOTHING, Check, Readings
 from operations.util.reading import forget, read_together
 from operations.util.run_state import per_run
+from operations.util.wait import within
 from pgha.cluster import Node
 from pgha.secrets import Secrets
 
@@ -116,6 +117,9 @@ CHECKS = (
     Check("restarts", "", "all", hosts.collect_restarts, hosts.restarts),
     Check("versions", "", "all", hosts.collect_versions, hosts.versions),
 )  # fmt: skip
+PORTS = ("writes", "pooled_writes", "reads", "reports")
+HAPROXY_CHECKS = 4  # it needs at most this many to find a member
+CONNECT_SECONDS = 10
 
 
 _readings = per_run(lambda: Readings(dict))
@@ -132,6 +136,32 @@ def check_cluster(node: Node, secrets: Secrets) -> None:
 
 
 deploy = check_cluster  # the name in scripts that users have copied
+
+
+def check_changed_cluster(node: Node, secrets: Secrets) -> None:
+    """Check a cluster whose members have just started."""
+    run.barrier("wait for HAProxy")
+    if node.is_haproxy:
+        wait_for_haproxy(node=node, secrets=secrets)
+    run.barrier("check the cluster")
+    check_cluster(node, secrets)
+
+
+@operation("Wait for HAProxy to find the members")
+def wait_for_haproxy(node: Node, secrets: Secrets) -> None:
+    """Wait for HAProxy's next health checks. If a port still fails then, its check says why."""
+
+    def fails(check: Check) -> bool:
+        forget()
+        facts: Any = check.collect(node, secrets)
+        outcome = None if facts is NOTHING else check.evaluate(node.cluster, *facts)
+        return outcome is not None and outcome.status == "failed"
+
+    if state.is_executing:
+        ports = [check for check in CHECKS if check.name in PORTS]
+        seconds = CONNECT_SECONDS + HAPROXY_CHECKS * node.cluster.haproxy.check_ms / 1000
+        within(lambda: not any(map(fails, ports)), seconds)
+    host.noop("this changes nothing")
 
 
 @operation("Read the state for the health checks")

@@ -13,7 +13,7 @@ from pgha.safety import PatroniMember, leader
 from pgha.secrets import Secrets
 
 # A replica that answers no connection gets more rounds: HAProxy also distributes other clients'
-# connections, and a replica may report late that it is streaming.
+# connections.
 ROUNDS_OF_READS = 3
 
 Facts = tuple[str, Sequence[PatroniMember], Sequence[Session]]
@@ -73,7 +73,7 @@ def pooled_writes(
 
 
 def collect_reads(node: Node, secrets: Secrets) -> tuple[object, ...]:
-    """Return the servers that answer readers. After a failure, try up to two more times."""
+    """Return the servers that answer readers. A round of connections can miss a replica."""
     port, sessions = node.cluster.haproxy.ro_port, list[Session]()
     for attempt in range(ROUNDS_OF_READS):
         members = answering_members(node.cluster, read_views(node.cluster, fresh=attempt > 0))

@@ -36,7 +36,7 @@ def cancel(node: Node, secrets: Secrets) -> None:
     if run.is_member(node):
         undo.cancel(node=node)
         patroni.members.wait_healthy(node=node)
-    _check(node, secrets)
+    checks.check_changed_cluster(node, secrets)
 
 
 def _recover(node: Node, plan: RestorePlan) -> None:
@@ -120,12 +120,4 @@ def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     run.barrier("print the result")
     if node.name == plan.host:
         finish.finish(node=node, plan=plan)
-    _check(node, secrets)
-
-
-def _check(node: Node, secrets: Secrets) -> None:
-    run.barrier("wait for HAProxy")
-    if node.is_haproxy:
-        finish.wait_for_haproxy(node=node, secrets=secrets)
-    run.barrier("check the cluster")
-    checks.check_cluster(node, secrets)
+    checks.check_changed_cluster(node, secrets)

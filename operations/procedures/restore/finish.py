@@ -2,7 +2,6 @@
 
 from datetime import UTC, datetime
 from shlex import quote
-from typing import Any
 
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
@@ -12,8 +11,7 @@ from facts.patroni import PatroniStatus
 from facts.pgbackrest import PgbackrestInfo
 from facts.restorable import RestorableBackups
 from facts.restore import RecoveryLog
-from operations import Commands, checks, operation, run
-from operations.checks.result import NOTHING, Check
+from operations import Commands, operation, run
 from operations.patroni import dynamic_config, wal_directory
 from operations.patroni.members import wait_for_member
 from operations.pgbackrest import claim
@@ -29,19 +27,14 @@ from operations.procedures.restore.plan import (
 )
 from operations.procedures.restore.recover import SCRIPT, UNIT
 from operations.util import units
-from operations.util.reading import forget, read
+from operations.util.reading import read
 from operations.util.screen import say
-from operations.util.wait import retry, within
+from operations.util.wait import retry
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.safety import leader
-from pgha.secrets import Secrets
 from pgha.tasks import command
 from pgha.text import fields
-
-PORTS = ("writes", "pooled_writes", "reads", "reports")  # the names of their checks
-HEALTH_CHECKS = 4  # HAProxy needs at most this many to find a member
-CONNECT_SECONDS = 10
 
 
 @operation("Wait for the primary")
@@ -105,23 +98,6 @@ def _new_timeline(cluster: Cluster, plan: RestorePlan) -> int:
     """Return the timeline of the promotion, or the lowest that it can be if its log is missing."""
     log = read(RecoveryLog, on=plan.host, work_dir=work_dir(cluster))
     return int((log or {}).get("timeline") or plan.highest + 1)
-
-
-@operation("Wait for HAProxy to find the members")
-def wait_for_haproxy(node: Node, secrets: Secrets) -> None:
-    """Wait for HAProxy's next health checks. If a port still fails then, its check says why."""
-
-    def fails(check: Check) -> bool:
-        forget()
-        facts: Any = check.collect(node, secrets)
-        outcome = None if facts is NOTHING else check.evaluate(node.cluster, *facts)
-        return outcome is not None and outcome.status == "failed"
-
-    if state.is_executing:
-        ports = [check for check in checks.CHECKS if check.name in PORTS]
-        seconds = CONNECT_SECONDS + HEALTH_CHECKS * node.cluster.haproxy.check_ms / 1000
-        within(lambda: not any(map(fails, ports)), seconds)
-    host.noop("this changes nothing")
 
 
 @operation("Remove the restore plan")

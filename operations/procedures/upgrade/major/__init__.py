@@ -107,8 +107,7 @@ def keep(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         patroni.members.wait_healthy(node=new)
         members.remove_files(node=new)
         failover_slots.wait_for_copies(node=new)
-    run.barrier("health checks")
-    checks.check_cluster(new, secrets)
+    checks.check_changed_cluster(new, secrets)
 
 
 def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
@@ -189,8 +188,7 @@ def _apply_settings(node: Node, secrets: Secrets, first: str, is_running: bool) 
 def _finish(node: Node, secrets: Secrets, note: str = "") -> None:
     if node.takes_backups:
         missed.start(node=node)
-    run.barrier("health checks")
-    checks.check_cluster(node, secrets)
+    checks.check_changed_cluster(node, secrets)
     wanted = node.cluster.postgresql
     text = f"The cluster runs PostgreSQL {wanted.version}.{note}"
     if run.cluster().postgresql.version != wanted.version:

@@ -1,14 +1,13 @@
-"""A restore waits for HAProxy, so that the checks after it need no leniency."""
+"""Restores and upgrades wait for HAProxy, so that the checks after them need no leniency."""
 
 import pytest
 
 from operations import checks
 from operations.checks.result import NOTHING, Check, CheckResult
-from operations.procedures.restore import finish
 from tests.support import harness
 
 
-@pytest.mark.parametrize("late", finish.PORTS)
+@pytest.mark.parametrize("late", checks.PORTS)
 def test_it_waits_until_each_port_leads_to_its_members(monkeypatch, late: str) -> None:
     answers = ["ok", "failed", "failed"]
 
@@ -19,5 +18,5 @@ def test_it_waits_until_each_port_leads_to_its_members(monkeypatch, late: str) -
         return Check(name, "haproxy", "each", collect, lambda _, status: CheckResult(status, ""))
 
     monkeypatch.setattr(checks, "CHECKS", [port(check.name) for check in checks.CHECKS])
-    harness.run(finish.wait_for_haproxy, {"host": "haproxy"})
+    harness.run(checks.wait_for_haproxy, {"host": "haproxy"})
     assert not answers
