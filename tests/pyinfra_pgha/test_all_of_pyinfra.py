@@ -231,13 +231,19 @@ def records(project: Project) -> list[dict[str, Any]]:
     return [json.loads(line) for line in file.read_text().splitlines()] if file.exists() else []
 
 
+def _has_effect(name: str, value: Any) -> bool:
+    if name == "_stdin":  # pgha's own input differs between runs
+        return repr(value) == ARGUMENTS[name].value
+    return bool(value) and name not in DEPENDENT and not (name == "_timeout" and value > 86400)
+
+
 def behavior(project: Project, run: Run) -> Behavior:
     commands = [each for each in records(project) if "host" in each]
     arguments = {
         (each["host"], name, str(value))
         for each in commands
         for name, value in each["arguments"].items()
-        if value and name not in DEPENDENT and not (name == "_timeout" and value > 86400)
+        if _has_effect(name, value)
     }
     return Behavior(
         run.code,
