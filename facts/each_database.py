@@ -19,9 +19,11 @@ def reading_psql(psql: str, port: int) -> str:
     """Return the command for a session that reads the catalogs of a database of the users.
 
     Between an upgrade of its package and ALTER EXTENSION, TimescaleDB cannot be loaded and fails
-    every query. A lock on a catalog must not hang the health checks, which name its holder.
+    every query. A lock on a catalog must not hang the health checks, which name its holder. A
+    parallel worker would start with the timeouts that the database's owner has set.
     """
     changes = {"timescaledb.disable_load": "on", "lock_timeout": "10s"}
+    changes["max_parallel_workers_per_gather"] = "0"
     return f"{session.psql(psql, port, version_of(psql), **changes)} -v ON_ERROR_STOP=1"
 
 

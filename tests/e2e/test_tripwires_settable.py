@@ -26,14 +26,14 @@ COMMANDS = {
     "pgbackrest": ["pgbackrest info"],
     "accidents": ["accidents"],
     "import --status": ["import --status"],
-    "upgrade": ["upgrade --preview"],
+    "upgrade": ["upgrade --preview --max-transaction-seconds 3600"],
     "restore": ["restore latest --preview"],
 }
 NOT_HERE = {
-    "They open no session": {"live", "password"},
+    "They open no session": {"live", "password", "positions"},
     "They open only a copy, in which even a superuser reaches nothing": {"psql --at", "try"},
 }
-FAILURES = "Traceback", "could not be checked", "could not be tested", "could not query"
+FAILURES = ("Traceback", "could not be checked", "could not be tested", "could not query", "(host)")
 
 
 @pytest.fixture(scope="module", autouse=True)

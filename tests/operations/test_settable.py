@@ -11,7 +11,7 @@ import pytest
 from agents.findings import postgres as agent
 from agents.findings.model import Settings
 from facts.each_database import EachDatabase
-from facts.host_needs import UNKNOWN, HostLacks
+from facts.host_needs import HostLacks
 from facts.postgresql import Query
 from facts.upgrades import OldestTransaction
 from operations.findings import OF_DATABASE
@@ -23,6 +23,7 @@ from tests.support.local_facts import read
 from tests.support.local_postgres import needs_postgres, running_server
 
 pytestmark = [pytest.mark.slow, needs_postgres]
+UNDEFINED_FILE = "58P01"  # such as the optional files of libpq
 for _path in (ROOT / "facts").glob("[a-z]*.py"):
     import_module(f"facts.{_path.stem}")
 QUERIES: list[Any] = [*EachDatabase.__subclasses__(), *Query.__subclasses__()]
@@ -92,7 +93,7 @@ def test_a_fact_answers(baited, fact):
         assert baited.fired() == ""
     assert answer is not None or fact is OldestTransaction  # there is none
     if fact is HostLacks:
-        assert [each for each in answer if each.kind == UNKNOWN] == []
+        assert [each for each in answer if each.sqlstate != UNDEFINED_FILE] == []
 
 
 @pytest.mark.parametrize("number", range(settable.ROUNDS))
