@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from agents.findings.memory import HostMemory, shortage
-from agents.findings.trial import OPEN_FILES
+from agents.findings.trial import OPEN_FILES, UNDECIDED
 from tests.support.clusters import ROOT
 from tests.support.local_postgres import needs_postgres, running_server
 
@@ -143,3 +143,8 @@ trial.error(settings); trial._require_start.cache_clear(); thread.start(); threa
 print(len(ports - {{None}}))
 """
     assert trial(server, program) == "2"
+
+
+def test_a_trial_without_a_temporary_directory_has_no_result(server):
+    program = f"import tempfile; tempfile.tempdir = '/gone'{TRIAL}"
+    assert trial(server, program).startswith(UNDECIDED)

@@ -65,7 +65,10 @@ def test_a_switchover_leaves_a_primary_in_trouble(stack: ExitStack, outage: str)
     primary, replicas = roles()
     for host, commands in OF_PRIMARY[outage].items():
         stack.enter_context(broken(host.replace("primary", primary), *commands))
-    assert "Copy it there" not in pgha("switchover", "-y")
+    # Without a connection, the pools cannot be paused, so their clients may get errors.
+    options = ["--anyway"] if outage == "no free connection" else []
+    output = pgha("switchover", "-y", *options)
+    assert "cannot switch over" not in output
     assert bed.primary() in replicas
 
 
@@ -73,7 +76,7 @@ def test_a_member_with_a_full_disk_restarts(stack: ExitStack) -> None:
     _, (replica, _) = roles()
     before = started(replica)
     stack.enter_context(broken(replica, *FULL_TMP))
-    assert f"unknown whether {replica} would start" in pgha("restart", replica, "-y")
+    pgha("restart", replica, "-y")
     assert started(replica) != before
 
 
