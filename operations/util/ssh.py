@@ -17,6 +17,7 @@ from operations.util import spawning, ssh_keys
 from pgha.errors import ClusterError
 
 CONNECT_SECONDS = 5
+SYSTEM_CONFIGURATION = "/etc/ssh/ssh_config"
 NO_LOGIN = 255  # the exit status of ssh
 TOO_MANY_KEYS = "Too many authentication failures"
 # Of several lines, the first that matches has the cause. The rest is advice, or its consequence.
@@ -127,9 +128,16 @@ def _destination(host: Host) -> list[str]:
         options["IdentityAgent"] = "none"
     if not key and not host.data.get("ssh_look_for_keys", True):
         options["IdentityFile"] = "none"
-    config = _file(host, "ssh_config_file") or _in_home("~/.ssh/config")
+    config = _file(host, "ssh_config_file") or _configuration_of_home()
     name = str(host.data.get("ssh_hostname") or host.name)
     return [*(["-F", str(config)] if config else []), *_options(options), "--", name]
+
+
+def _configuration_of_home() -> Path | None:
+    """Return a file for -F if ssh would miss that below HOME. -F also hides that of the system."""
+    if not (own := _in_home("~/.ssh/config")):
+        return None
+    return ssh_keys.cached_file(f'Include "{own}"\nInclude {SYSTEM_CONFIGURATION}', ".conf")
 
 
 def _files_of_home(host: Host) -> list[str]:

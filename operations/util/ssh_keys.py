@@ -100,11 +100,11 @@ def _opens(path: Path, passphrase: str) -> bool:
     return spawning.run(*words, PGHA_SSH_PASSPHRASE=passphrase).returncode == 0
 
 
-def public_file(key: str) -> Path:
-    """Return a file with a public key of the agent. ssh selects a key only by a file."""
+def cached_file(text: str, suffix: str) -> Path:
+    """Return a file with a text that is no secret, for what ssh reads only from a file."""
     folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "pgha"
     folder.mkdir(parents=True, exist_ok=True)
-    path = folder / f"{hashlib.sha256(key.encode()).hexdigest()[:32]}.pub"
+    path = folder / f"{hashlib.sha256(text.encode()).hexdigest()[:32]}{suffix}"
     if not path.exists():
-        path.write_text(f"{key}\n", encoding="utf-8")
+        path.write_text(f"{text}\n", encoding="utf-8")
     return path

@@ -38,12 +38,26 @@ def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
     None means that only paramiko can log in.
     """
     for_paramiko = host.data.get("ssh_paramiko_connect_kwargs") or {}
-    if for_paramiko.keys() - TIMEOUTS or not shutil.which("ssh"):
+    if not shutil.which("ssh"):
+        return None
+    if for_paramiko.keys() - TIMEOUTS:
+        _refuse_revoked_keys(host)
         return None
     try:
         return _with_right_key(host)
     except ConnectionError as error:
         raise ConnectionError(ssh.reason(error.args[0]) or "no answer") from None
+
+
+def _refuse_revoked_keys(host: Host) -> None:
+    """Raise ConnectionError if a key of a host is revoked, which paramiko would ignore."""
+    values = ssh.configuration(host)
+    name = values.get("hostkeyalias", values["hostname"])
+    if values["port"] != "22" and "hostkeyalias" not in values:
+        name = f"[{name}]:{values['port']}"
+    for file in f"{values['userknownhostsfile']} {values['globalknownhostsfile']}".split():
+        if "@revoked" in spawning.run("ssh-keygen", "-F", name, "-f", file).stdout:
+            raise ConnectionError(f"{file} revokes a key: remove ssh_paramiko_connect_kwargs")
 
 
 def _with_right_key(host: Host) -> tuple[socket.socket, IO[bytes]]:
@@ -54,7 +68,7 @@ def _with_right_key(host: Host) -> tuple[socket.socket, IO[bytes]]:
         if ssh.reason(error.args[0]) != ssh.TOO_MANY_KEYS:
             raise
         keys = reversed(ssh_keys.of_agent(ssh.configuration(host)))
-        for choice in ([], *(["-i", str(ssh_keys.public_file(key))] for key in keys)):
+        for choice in ([], *(["-i", str(ssh_keys.cached_file(key, ".pub"))] for key in keys)):
             ssh.identities[host.name] = ["-oIdentitiesOnly=yes", *choice]
             with suppress(ConnectionError):
                 return _start(host)

@@ -153,6 +153,9 @@ FOR_PARAMIKO = {"ssh_paramiko_connect_kwargs": {"key_filename": "keys/right"}}
 ONLY_SCRIPTS = {
     "no common cipher": Setup(KEY, config="Ciphers aes128-cbc", reason="no matching cipher"),
     "arguments for paramiko": Setup(FOR_PARAMIKO),
+    "arguments for paramiko, and a revoked host key": Setup(
+        FOR_PARAMIKO, config="GlobalKnownHostsFile {keys}/revoked", reason="revokes a key"
+    ),
     "arguments for paramiko, and an unknown host key": Setup(
         FOR_PARAMIKO, known="", reason="No host key"
     ),
@@ -175,6 +178,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, int
         (keys / "included").write_text(DB.format(port=port))
         (keys / "own-config").write_text(f"{DB.format(port=port)} UserKnownHostsFile /dev/null")
         (keys / "100% known").write_text(f"* {(keys / 'other0.pub').read_text()}")
+        (keys / "revoked").write_text(f"@revoked * {(keys / 'host.pub').read_text()}")
         key = (keys / "right").read_text()
         for name, text, mode in (("readable", key, 0o644), ("stripped", key.strip(), 0o600)):
             (keys / name).write_text(text)
