@@ -60,10 +60,14 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
         found.update({name: readiness.obstacles(needs, old, name) for name in candidates})
         return not all(found.values())
 
+    def lacks_data(name: str) -> bool:
+        return any(each.need == readiness.DATA for each in needs.get(name, ()))
+
     if not within(has_candidate, PATIENT_SECONDS):
+        candidates = sorted(candidates, key=lacks_data)
         problems, hint = readiness.describe(found[candidates[0]])
         refusal = "\n  ".join([f"cannot switch over to {candidates[0]}", *problems])
-        if any(each.need == readiness.DATA for each in needs[candidates[0]]):
+        if lacks_data(candidates[0]):
             raise ClusterError(refusal, hint)
         guards.refuse(refusal, hint)
     doubts = readiness.doubts(needs)

@@ -109,15 +109,11 @@ def _has_changed(node: Node, replica: str) -> bool:
     )
 
 
-def missing_copies(node: Node, primary: str, replica: str) -> list[str]:
-    """Return the slots that would be lost if a replica became the primary now."""
+def missing_copies(node: Node, primary: str, replica: str) -> list[str] | None:
+    """Return the slots that a promotion of a replica would lose; None if that is unknown."""
     original = read(LogicalSlots, on=primary, fresh=True, **node.server)
     if original is None:
-        raise ClusterError(
-            f"cannot switch over: could not read the replication slots of {primary}",
-            "End some of its sessions if it has no free connection."
-            f" `{command('switchover', force='yes')}` may lose slots.",
-        )
+        return None
     if node.cluster.other and original["in_recovery"]:
         return []  # at a site that follows: PostgreSQL copies slots only from a primary
     copies = _read(node, replica)
@@ -134,7 +130,14 @@ def with_copies(node: Node, members: Sequence[PatroniMember]) -> list[PatroniMem
     primary = next((member.name for member in members if member.is_leader), "")
     if not (primary and (node.cluster.has_failover_slots or _is_configured(node, primary))):
         return list(members)
-    return [m for m in members if m.is_leader or not missing_copies(node, primary, m.name)]
+    missing = {m.name: missing_copies(node, primary, m.name) for m in members if not m.is_leader}
+    if None in missing.values():
+        raise ClusterError(
+            f"cannot switch over: could not read the replication slots of {primary}",
+            "End some of its sessions if it has no free connection."
+            f" `{command('switchover', force='yes')}` may lose slots.",
+        )
+    return [member for member in members if not missing.get(member.name)]
 
 
 @once

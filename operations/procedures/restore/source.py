@@ -193,8 +193,9 @@ def choose_path(
     if not label:
         return path, []
     intact = [backup for backup in every if backup.label not in damage]
-    with suppress(ClusterError):
-        path = find_path(target, intact, archive, now)
+    if label == path.backups[0].label:  # an older one is only tried if the newer ones fail
+        with suppress(ClusterError):
+            path = find_path(target, intact, archive, now)
     problem = f"backup {label} is damaged: {damage[label]}"
     if all(backup in intact for backup in path.backups):
         return path, [f"{problem}; the last intact one, {path.backups[0].label}, is used instead"]
