@@ -345,15 +345,18 @@ def test_the_undo_of_an_adoption_stops_the_primary_last(script: Script) -> None:
     )
 
 
+FORGETTING = "Remove the old synchronous standbys from etcd: node1"
+
+
 def test_the_following_site_asks_for_the_change(script: Script) -> None:
     run = script("day2/site_switch.py", {"site": "follows"}, cluster_standby="../lyon")
-    assert run.steps == ["Request the change of site: node2"]
+    assert run.steps == [FORGETTING, "Request the change of site: node2"]
 
 
 def test_a_site_is_promoted_only_if_the_other_one_is_lost(script: Script) -> None:
     options = {"cluster_standby": "../lyon", "confirm": "pgha"}
     run = script("day2/site_promote.py", {"site": "alone"}, **options)
-    assert run.steps == ["Promote this site: node2"]
+    assert run.steps == [FORGETTING, "Promote this site: node2"]
     assert "site switch" in refused(script("day2/site_promote.py", {"site": "follows"}, **options))
 
 
