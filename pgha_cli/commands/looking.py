@@ -116,6 +116,9 @@ def positions() -> None:
 
     It reads their disks, so it needs neither etcd nor a running PostgreSQL. It fails if two members
     each have WAL that the other lacks.
+
+    \b
+        pgha positions
     """
     compare(enter("positions"))
 
