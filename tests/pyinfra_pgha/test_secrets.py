@@ -12,6 +12,7 @@ from tests.support.home import Home
 
 pytestmark = pytest.mark.slow
 FAILING = "if host.name == '@fake/node1':\n    python.call(lambda: 1 / 0)\n"
+ROTATE = ("--dry", "--data=rotate=all")
 
 
 def git(folder, *words):
@@ -86,7 +87,7 @@ def environments(project):
     project.write("deploy.py", HEAD + CALL)
     (project.path / "secrets.yml").rename(project.path / "old.yml")
     for name in ("staging", "production"):
-        text = (project.path / "inventory.py").read_text().replace("secrets_file", "other")
+        text = (project.path / "inventory.py").read_text()
         project.write(f"inventories/{name}.py", text)
     return project
 
@@ -144,6 +145,51 @@ def test_a_source_in_the_common_settings_is_shared_too(environments):
     environments.write("group_data/all.py", "secrets_file = '../old.yml'")
     assert_refused(deploy(environments, "staging", is_bare=True), "may have the secrets of")
     assert_refused(deploy(environments, "production", "--data=rotate=all"), "cannot rotate")
+
+
+@pytest.mark.parametrize(
+    ("settings", "file"),
+    [
+        ("group_data/production.py", "secrets.yml"),
+        ("group_data/all.py", "secrets-production.yml"),
+    ],
+)
+def test_a_named_file_is_shared_if_another_inventory_gets_it_too(environments, settings, file):
+    shutil.copy(environments.path / "old.yml", environments.path / "inventories" / file)
+    environments.write(settings, f"secrets_file = {file!r}")
+    assert_refused(deploy(environments, "staging", is_bare=True), "may have the secrets of")
+    for name in ("staging", "production"):
+        assert_refused(deploy(environments, name, *ROTATE), "also has the secrets of")
+
+
+@pytest.mark.parametrize(
+    ("line", "is_shared"),
+    [
+        ("# secrets_file = 'other.yml'", True),
+        ("app = (['app1'], {'secrets_file': 'other.yml'})", True),
+        ("postgres = (postgres, {'secrets_file': 'other.yml'})", False),
+    ],
+)
+def test_only_data_of_the_cluster_gives_a_neighbor_another_file(environments, line, is_shared):
+    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
+    staging = environments.path / "inventories/staging.py"
+    staging.write_text(f"{staging.read_text()}{line}\n")
+    run = deploy(environments, "production", *ROTATE)
+    assert (run.code, "cannot rotate" in run.stderr) == (int(is_shared), is_shared)
+
+
+def test_a_computed_source_is_rotated_if_it_is_known_to_be_apart(environments):
+    def rotate(stage):
+        (environments.path / stage).mkdir(exist_ok=True)
+        shutil.copy(environments.path / "old.yml", environments.path / stage / "secrets.yml")
+        settings = f"_stage = {stage!r}\nsecrets_file = f'../{{_stage}}/secrets.yml'"
+        environments.write("group_data/all.py", settings)
+        return deploy(environments, "production", *ROTATE)
+
+    assert rotate("production").code == 0
+    assert_refused(rotate("prod"), "set secrets_file to plain text in group_data/production.py")
+    environments.write("group_data/production.py", "secrets_file = '../prod/secrets.yml'")
+    assert rotate("prod").code == 0
 
 
 def test_only_a_copy_of_the_secrets_of_another_cluster_is_rotated(project):
