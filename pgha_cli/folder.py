@@ -33,17 +33,20 @@ def find_inventory(given: str | None) -> Path:
 
 
 @cache
-def prepare_environment(inventory: Path) -> None:
-    """Run the project's config.py if the inventory or the settings may depend on it."""
+def prepare_environment(inventory: Path) -> bool:
+    """Run the project's config.py if the settings may depend on it. Return False if it fails."""
     folder = project_folder.of(inventory)
     config = folder / "config.py"
     if project_folder.is_configured(folder) and project_folder.imports(config) - WITHOUT_EFFECT:
         try:
             with chdir(folder), ctx_config.use(Config()):
                 runpy.run_path(str(config))
-        except Exception as error:  # what only own steps need must not prevent a repair
+        except Exception as error:  # what only own steps need must not prevent a failover
             click.echo(f"Warning: {user_files.mistake(config, error).problem}", err=True)
-        sys.modules.pop("pyinfra_pgha.configure", None)  # a deploy imports it again
+            return False
+        finally:
+            sys.modules.pop("pyinfra_pgha.configure", None)  # a deploy imports it again
+    return True
 
 
 def full_name(inventory: Path, name: str) -> str:

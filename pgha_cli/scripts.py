@@ -19,11 +19,21 @@ from pyinfra_cli.exceptions import UnexpectedExternalError, UnexpectedMixin
 
 from operations.util.failures import LastErrors
 from operations.util.screen import Screen
+from pgha import tasks
+from pgha.errors import ClusterError
 from pgha.inventory import project_folder, user_files
 from pgha_cli import PROJECT, ending, folder, log
 from pyinfra_pgha import modules, project
 
 WITH_OWN_STEPS = ("deploy.py", "day2/drift.py")
+# These change the cluster, but write no settings to it, so a doubt about those does not stop them.
+WITHOUT_SETTINGS = (
+    "day2/switchover.py",
+    "day2/failover.py",
+    "day2/reboot.py",
+    "day2/site_switch.py",
+    "day2/site_promote.py",
+)
 
 
 def run(
@@ -79,9 +89,16 @@ def _script_and_config(inventory: Path, script: str, has_own_steps: bool) -> lis
     """Return pyinfra's arguments for both. By default, it reads the project's config.py."""
     root = project_folder.of(inventory)
     modules.separate(root)
+    applies_settings = tasks.of_script(script, {}).locks and script not in WITHOUT_SETTINGS
+    if applies_settings or script in WITH_OWN_STEPS:
+        project_folder.refuse_ambiguous(inventory)
     if has_own_steps and script in WITH_OWN_STEPS and _is_project(root):
         return [project.FOR_PGHA if script == "deploy.py" else str(PROJECT / script)]
-    folder.prepare_environment(inventory)
+    if not folder.prepare_environment(inventory) and applies_settings:
+        raise ClusterError(
+            f"{root / 'config.py'} has failed, and the settings may depend on it",
+            "Correct the error above. This command would write the settings to the hosts.",
+        )
     return [str(PROJECT / script), f"--config={PROJECT / 'config.py'}"]
 
 

@@ -5,6 +5,8 @@ import stat
 from collections.abc import Iterator
 from pathlib import Path
 
+from pgha.errors import ClusterError
+
 CONFIGURES = re.compile(rb"^[^#\n]*\bpyinfra_pgha(\.| import )configure", re.MULTILINE)
 IMPORT = re.compile(r"^[ \t]*(?:from (\S+)|import ([\w., ]+))", re.MULTILINE)
 
@@ -20,6 +22,18 @@ def of(inventory: Path) -> Path:
     is_cluster = inventory.name == "inventory.py" and own in with_settings
     is_apart = (own / ".gitignore").exists() or (root / "inventory.py").exists()
     return own if is_cluster and is_apart else root
+
+
+def refuse_ambiguous(inventory: Path) -> None:
+    """Refuse (ClusterError) a folder that may or may not need the settings of a project above."""
+    own = of(inventory)
+    root = next(filter(is_configured, _upward(own)), own)
+    if root != own and (root / "group_data").is_dir() and not (own / ".gitignore").exists():
+        raise ClusterError(
+            f"cannot tell whether the settings in {root / 'group_data'} apply to {inventory}",
+            f"If they do, give the inventory another name, such as {own.name}.py. If they do not,"
+            f" create {own / 'config.py'} with the line `import pyinfra_pgha.configure`.",
+        )
 
 
 def is_configured(folder: Path) -> bool:

@@ -67,6 +67,35 @@ def test_the_folder_of_an_earlier_release_is_no_part_of_the_project_above(tmp_pa
     assert project_folder.of(tmp_path / "wiki/inventory.py") == tmp_path / "wiki"
 
 
+@pytest.mark.parametrize("is_part", [True, False])
+def test_a_folder_that_may_need_the_settings_above_it_is_not_deployed(project, is_part):
+    inventory = "staging/inventory.py"
+    move_inventory(project, inventory)
+    project.write("inventory.py", (project.path / inventory).read_text())
+    project.write("group_data/all.py", f"{SETTINGS}print('read the root')")
+    project.write("staging/group_data/all.py", "cluster_name = 'pgha'")
+    words = ("deploy", "-y", f"--{QUICK}")
+    assert_refused(project.pgha(CALL, "-c", inventory, *words), "cannot tell whether the settings")
+    assert project.pgha(CALL, "-c", inventory, "status").code == 0
+    if is_part:
+        inventory = str((project.path / inventory).rename(project.path / "staging/staging.py"))
+    else:
+        project.write("staging/config.py", CONFIG_LINE)
+    run = project.pgha(CALL, "-c", inventory, *words)
+    assert (run.code, "read the root" in run.stdout) == (0, is_part), run.output
+
+
+def test_no_settings_are_applied_after_config_py_has_failed(project):
+    project.write(
+        "config.py", f"import os\nos.environ['PORT'] = open('.env').read()\n{CONFIG_LINE}"
+    )
+    for words in (["rotate", "passwords", "-y"], ["deploy", "-y", "--only-cluster"]):
+        assert_refused(project.pgha(CALL, *words), "config.py has failed")
+    for words in (["status"], ["switchover", "-y"]):
+        run = project.pgha(CALL, *words)
+        assert (run.code, "FileNotFoundError" in run.stderr) == (0, True), run.output
+
+
 def test_a_run_that_finds_no_settings_says_where_it_has_looked(project):
     move_inventory(project, "inventories/production.py")
     project.deployed_with(haproxy_rw_port=5555)
