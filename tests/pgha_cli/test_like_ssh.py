@@ -170,7 +170,8 @@ def test_a_script_logs_in_exactly_if_ssh_does(case: Case, state, fields, tmp_pat
 
 def test_six_hosts_log_in_at_once_while_one_is_slow(fields, tmp_path):
     names = [f"db{number}" for number in range(1, 7)]
-    config = "".join(f"Host {name}\nHostKeyAlias {name}\n" for name in names)
+    config = "HashKnownHosts no\n"
+    config += "".join(f"Host {name}\nHostKeyAlias {name}\n" for name in names)
     config += "Host db3\nProxyCommand sh -c 'sleep 1; exec ssh -W %h:%p bastion'\n"
     config += 'Host db?\nIdentityFile none\nIdentityAgent "{short}/an agent"' + AS_BASTION
     home = tmp_path / "home"

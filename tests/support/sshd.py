@@ -103,6 +103,7 @@ def use_home(home: Path, config: str) -> dict[str, str]:
     (home / ".ssh/config").write_text(
         f"{config}\nHost *\n UserKnownHostsFile {home}/.ssh/known_hosts\n"
         f" GlobalKnownHostsFile /dev/null\n IdentityFile {home}/.ssh/id\n"
+        " Include /etc/ssh/ssh_config\n"  # ssh would also read that without -F
     )
     program = home / "bin/ssh"  # ssh finds the home directory in /etc/passwd
     program.write_text(f'#!/bin/sh\nexec {shutil.which("ssh")} -F {home}/.ssh/config "$@"\n')
