@@ -52,6 +52,10 @@ def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
 def _refuse_revoked_keys(host: Host) -> None:
     """Raise ConnectionError if a key of a host is revoked, which paramiko would ignore."""
     values = ssh.configuration(host)
+    if values.get("revokedhostkeys", "none") != "none":
+        raise ConnectionError(
+            "paramiko ignores RevokedHostKeys: remove ssh_paramiko_connect_kwargs"
+        )
     name = values.get("hostkeyalias", values["hostname"])
     if values["port"] != "22" and "hostkeyalias" not in values:
         name = f"[{name}]:{values['port']}"

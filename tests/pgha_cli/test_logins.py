@@ -156,6 +156,9 @@ ONLY_SCRIPTS = {
     "arguments for paramiko, and a revoked host key": Setup(
         FOR_PARAMIKO, config="GlobalKnownHostsFile {keys}/revoked", reason="revokes a key"
     ),
+    "arguments for paramiko, and RevokedHostKeys": Setup(
+        FOR_PARAMIKO, config="RevokedHostKeys {keys}/host.pub", reason="ignores RevokedHostKeys"
+    ),
     "arguments for paramiko, and an unknown host key": Setup(
         FOR_PARAMIKO, known="", reason="No host key"
     ),
