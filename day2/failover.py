@@ -3,8 +3,9 @@
     pyinfra inventory.py day2/failover.py --dry
     pyinfra inventory.py day2/failover.py -y --data candidate=node2 --data confirm=shop
 
-Without a candidate, the replica with the most WAL becomes the primary. This refuses to run while
-there is a primary. It says what can be lost, and asks for the cluster's name.
+Without a candidate, the replica with the most WAL becomes the primary. Name one if the replicas are
+on different timelines. This refuses to run while there is a primary. It says what can be lost, and
+asks for the cluster's name.
 """
 
 from operations import preflight, run, status

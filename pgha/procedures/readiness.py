@@ -68,7 +68,7 @@ def verdict(members: Sequence[PatroniMember], needs: Needs) -> Verdict | None:
 
 
 def blocking_replicas(members: int) -> int:
-    """Return how many replicas confirm a commit. The gate refuses all if so many do not count."""
+    """Return how many replicas with incomplete data make the gate refuse every candidate."""
     return max((members - 1) // 2, 1)
 
 
