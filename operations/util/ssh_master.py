@@ -24,9 +24,14 @@ KEEPALIVE_SECONDS = 30
 TIMEOUTS = {"timeout", "banner_timeout", "auth_timeout"}  # among the arguments of paramiko
 # ssh must end with this process, even after SIGKILL, since the hosts then release the lock. So it
 # is stopped when the pipe on stdin closes. It must survive Ctrl-C, after which a run cleans up.
-WHILE_STDIN_IS_OPEN = (
-    """trap '' INT; exec 3<&0 </dev/null; { read -r _ <&3; kill $$; } & exec "$@" """
-)
+# OpenSSH 9.2 overlooks a signal that arrives just before it waits for input. SIGWINCH ends that
+# wait, and does no harm to another process that has got the same ID.
+WHILE_STDIN_IS_OPEN = """
+trap '' INT
+exec 3<&0 </dev/null
+{ read -r _ <&3; kill $$; sleep 1; kill -WINCH $$; } &
+exec "$@"
+"""
 
 _reading_defaults = Semaphore()
 
