@@ -23,16 +23,6 @@ _DATE = rf"(?:{_YEAR}-)?{_MONTH}[-~]{_DAY}"
 _HOUR = _list(r"[01]?\d|2[0-3]")
 _MINUTE, _SECOND = _list(r"[0-5]?\d"), _list(r"[0-5]?\d(?:\.\d+)?")
 _TIME = rf"{_HOUR}:{_MINUTE}(?::{_SECOND})?"
-_NAME = "(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?"
-_DAYS = rf"(?i:{_DAY_NAME}(?:(?:\.\.|-|,){_DAY_NAME})*),?"
-_YEAR, _MONTH, _DAY = (
-    _list(n) for n in (r"\d{2}|\d{4}", r"0?[1-9]|1[0-2]", r"0?[1-9]|[12]\d|3[01]")
-)
-_DATE = rf"(?:{_YEAR}-)?{_MONTH}[-~]{_DAY}"
-_HOUR, _MINUTE, _SECOND = (
-    _list(n) for n in (r"[01]?\d|2[0-3]", r"[0-5]?\d", r"[0-5]?\d(?:\.\d+)?")
-)
-_TIME = rf"{_HOUR}:{_MINUTE}(?::{_SECOND})?"
 _NAME = "(?i:minutely|hourly|daily|weekly|monthly|quarterly|yearly|annually|(?:semi|bi)-?annually)"
 # Europe/Berlin, UTC or Japan, but not Sun.
 _ZONE = r"(?:[A-Z]\w*/[\w/+-]+|[A-Z][A-Z-][A-Za-z0-9+-]*|[A-Z][a-z]{3,})"
