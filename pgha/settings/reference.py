@@ -76,6 +76,8 @@ def page() -> str:
         for name, field in model.model_fields.items():
             full_name = model.prefix + name
             limits[full_name] = field.description or "", EFFECTS[full_name]
+    # A new endpoint or CA only reloads services, but readers look for the cost of another bucket.
+    limits["pgbackrest_bucket"] = limits["pgbackrest_bucket"][0], Effect.CONFIRMED
     for name, section, meaning in _documented():
         if section:
             title, _, note = section.partition(": ")
