@@ -12,7 +12,7 @@ from facts.findings import MemberFindings
 from facts.gate import GateState
 from facts.patroni import PatroniStatus, RunningVersions
 from facts.together import Request
-from operations import operation, record, run
+from operations import operation, own_steps, record, run
 from operations.findings import read_report, readiness, words
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
@@ -109,6 +109,7 @@ def print_status(
         if is_last:
             run.report_at_end(changes_text)
             run.report("\n".join(_next_step()))
+            own_steps.remind(cluster)
         if lost := _unreachable(reported, needed):
             raise ClusterError(
                 f"the deploy has made its changes, but Patroni on {listed(lost)} is unreachable",

@@ -9,7 +9,7 @@ from pyinfra.api.exceptions import ConnectError
 from facts.patroni import PatroniConfig, PatroniStatus
 from facts.pgbouncer import PoolLimit
 from facts.postgresql import AdmittedLogins, ParameterValues, RestartParameters
-from operations import packages, run
+from operations import own_steps, packages, run
 from operations.etcd import peers
 from operations.packages import side_effects
 from operations.patroni.dynamic_config import due_restarts
@@ -30,6 +30,7 @@ from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, p
 from pgha.inventory import zones
 from pgha.postgres import logins
 from pgha.secrets import replaced_passwords
+from pgha.settings import backup_gaps
 from pgha.settings.parameters import ON, for_log_files
 from pgha.settings.types import Effect
 from pgha.systems import versions
@@ -64,6 +65,7 @@ def announce(node: Node) -> None:
     hosts = {member.name for member in node.cluster.hosts}.intersection(run.active_hosts())
     if applied.keys() < hosts or node.name != [*applied][-1]:
         return
+    own_steps.compare(node)
     later = run.options().restarts == "later"
     records = {m.name: applied[m.name] for m in node.cluster.hosts if m.name in applied}
     secrets = [load_secrets(), *secrets_to_deploy()]
@@ -83,7 +85,7 @@ def announce(node: Node) -> None:
     if any(cost.endswith(SWITCHOVER) for cost in groups):
         lines += unlogged.warnings(node, running.primary)
     risks = (*zones.risks(node.cluster), *logins.warnings(node.cluster), *_untested(node))
-    risks += (*_unused_log_files(node, running),)
+    risks += (*_unused_log_files(node, running), *_rare_backups(node.cluster))
     lines += [f"Warning: {risk}" for risk in (*risks, *restore_test.warnings(node))]
     system = node.platform.system
     systems = dict.fromkeys(p.system for name in records if (p := platform_of(node, name)))
@@ -100,6 +102,11 @@ def announce(node: Node) -> None:
         with report_errors():
             backup.announce(survey().work)
     _ask(groups, [name for name in replaced_passwords(*secrets[:2]) if name in secrets[0].roles])
+
+
+def _rare_backups(cluster: Cluster) -> list[str]:
+    limit = cluster.verify.max_backup_age_hours
+    return backup_gaps.warnings(cluster.pgbackrest.all_repositories, limit)
 
 
 def _untested(node: Node) -> list[str]:

@@ -2,6 +2,7 @@
 
 import re
 import stat
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -43,6 +44,17 @@ def is_configured(folder: Path) -> bool:
 
 def mentions_call(script: Path) -> bool:
     return "pyinfra_pgha" in imports(script)
+
+
+def may_connect_clients(folder: Path) -> bool:
+    """Return whether a project's deploy.py may use `connection_url` or `ca_certificate`."""
+    script = folder / "deploy.py"
+    if not (is_configured(folder) and script.is_file()):
+        return False
+    modules = imports(script) - {"pyinfra", "pyinfra_pgha", *sys.stdlib_module_names}
+    return bool(
+        modules or re.search(rb"connection_url|ca_certificate|include", script.read_bytes())
+    )
 
 
 def imports(script: Path) -> set[str]:

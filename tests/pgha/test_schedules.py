@@ -1,11 +1,16 @@
 """Schedules: the settings accept what systemd accepts."""
 
+import os
+import re
 import shutil
 import subprocess
+from datetime import datetime, timedelta
+from itertools import pairwise
 
 import pytest
 
 from pgha.errors import ClusterError
+from pgha.settings import backup_gaps
 from tests.support.clusters import cluster_with
 
 VALID = [
@@ -42,3 +47,46 @@ def test_other_schedules_are_refused(schedule: str) -> None:
         with pytest.raises(ClusterError, match=f"{name} cannot be") as refusal:
             cluster_with(**{name: schedule})
         assert "Use an OnCalendar expression of systemd, such as" in refusal.value.hint
+
+
+# --- the time between two backups -------------------------------------------------------------
+
+GAPS = {
+    "Sun 01:00": 168, "*:35": 1, "hourly": 1, "Mon..Sat 01:00": 48, "Sat,Sun 03:00": 144,
+    "mon-fri 3:00": 72, "Monday 5:00": 168, "Sun": 168, "Sun *-*-1..7 18:00": 840, "*-*~3": 744,
+    "Mon *-*~07/1": 840, "*-*~1..3": 696, "03-05": 8784, "08..18/2:00": 14, "0/6:30": 6,
+    "*-*-1,15 02:00": 408, "*-*-1/10": 240, "daily UTC": 24, "weekly": 168, "monthly": 744,
+    "quarterly": 2208, "semi-annually": 4416, "yearly": 8784, "Mon 05:10 UTC": 168,
+}  # fmt: skip
+
+
+@pytest.mark.parametrize(("schedule", "hours"), GAPS.items())
+def test_the_longest_gap_is_that_of_systemd(schedule: str, hours: int) -> None:
+    assert backup_gaps.longest_gap([schedule]) == hours
+    if not shutil.which("systemd-analyze"):
+        return
+    command = ["systemd-analyze", "calendar", "--iterations=60", schedule]
+    output = subprocess.check_output(command, text=True, env=os.environ | {"TZ": "UTC"})
+    times = map(datetime.fromisoformat, re.findall(r"(?:elapse|#\d+): \w+ (\S+ \S+)", output))
+    assert max(later - earlier for earlier, later in pairwise(times)) == timedelta(hours=hours)
+
+
+@pytest.mark.parametrize(
+    "schedule", [*VALID, "0/0:00", "0/1.5:00", "02-31", "Sat..Mon", "Sun, 1:00"]
+)
+def test_every_accepted_schedule_has_a_gap(schedule: str) -> None:
+    assert backup_gaps.longest_gap([schedule]) >= 0
+
+
+def test_the_schedules_of_a_repository_fill_each_others_gaps() -> None:
+    assert backup_gaps.longest_gap(["Sun 01:00", "Mon..Sat 01:00"]) == 24
+
+
+@pytest.mark.parametrize(("limit", "count"), [(None, 1), (743, 1), (744, 0)])
+def test_a_repository_has_its_own_limit(limit: int | None, count: int) -> None:
+    monthly = {"name": "year", "type": "posix", "path": "/mnt/year", "retention_days": 365}
+    monthly |= {"full_schedule": "monthly", "max_backup_age_hours": limit}
+    repositories = cluster_with(pgbackrest_repositories=[monthly]).pgbackrest.all_repositories
+    warnings = backup_gaps.warnings(repositories, 30)
+    assert len(warnings) == count
+    assert all("Set its max_backup_age_hours to 750" in each for each in warnings)

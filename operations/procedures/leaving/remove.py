@@ -6,7 +6,7 @@ from pyinfra import host, inventory, state
 from pyinfra.api import FunctionCommand, StringCommand
 
 from facts.membership import LEAVING
-from operations import Commands, operation, packages, preflight, run
+from operations import Commands, operation, own_steps, packages, preflight, run
 from operations.postgresql import unlogged
 from operations.procedures import switchover
 from operations.procedures.leaving import connections, members, planning, services, uninstall
@@ -173,6 +173,7 @@ def edit_inventory(plan: Plan) -> Commands:
     lines = [line for each in plan.departures for line in _result(each, path.name, bool(text))]
     if state.is_executing:
         run.report("\n".join(["", *lines]))
+        own_steps.remind(plan.cluster, has_lost_proxy=bool(plan.leaving("haproxy")))
 
 
 def _result(departure: Departure, file: str, is_edited: bool) -> list[str]:
