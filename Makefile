@@ -34,7 +34,7 @@ demo:  ## 6 min: deploy a cluster on six containers and check it
 	@$(MAKE) -j2 image setup
 	@$(BIN)/python -m tests.testbed.demo
 
-test:  ## 10 min: run lint, the quick tests, and one journey on containers
+test:  ## 10 min: run lint, the quick tests, and a deploy with a failover on containers
 	$(call require,venv git ssh ps openssl promtool docker)
 	@rm -rf $(RESULTS)
 	@$(MAKE) -j2 image lint
@@ -178,7 +178,7 @@ acceptance: .venv/ready  ## 10 min: test pgha on your empty hosts, and write a r
 test-vagrant: .venv/ready  ## 10 min: the same on the hosts of the Vagrantfile: BOX=rockylinux/9, or BOX=docker
 	@$(BIN)/python -m tests.acceptance.vagrant
 
-##: Measurements, for docs/figures/
+##: Measurements, for the manual
 
 bench: .venv/ready  ## 1 h: commands beside their alternatives, on a large cluster, and with 7 hosts
 	$(BIN)/python -m tests.bench.deploy

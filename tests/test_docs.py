@@ -7,15 +7,16 @@ import ast
 import re
 import tomllib
 from pathlib import Path
+from typing import Any
 
 import tests.reference
 from operations.checks import CHECKS
 from pgha.deploy import record
-from pgha.settings import reference
+from pgha.settings import backup_gaps, reference
 from pgha.systems import platforms_page
 from pgha.tasks import TASKS
 from tests.support.alerts import ALERTS
-from tests.support.clusters import ROOT
+from tests.support.clusters import ROOT, cluster_with
 
 FOLDERS = ("chaos", "day2", "facts", "group_data", "operations", "pgha", "pgha_cli", "templates")
 PAGES = {
@@ -112,3 +113,20 @@ def test_the_changelog_begins_with_the_version_of_this_project() -> None:
     newest = re.search(r"^## (\S+)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     assert newest is not None
     assert newest[1] in ("Unreleased", record.version())
+
+
+def example(page: str, text: str) -> dict[str, Any]:
+    """Return the settings in the first block of Python that contains a text."""
+    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs" / page).read_text(), re.DOTALL)
+    name, _, value = next(block for block in blocks if text in block).partition("=")
+    return {name.strip(): ast.literal_eval(value.strip())}
+
+
+def test_the_example_of_repositories_raises_no_alert() -> None:
+    cluster = cluster_with(**example("backups.md", "pgbackrest_repositories"))
+    limit = cluster.verify.max_backup_age_hours
+    assert backup_gaps.warnings(cluster.pgbackrest.all_repositories, limit) == []
+
+
+def test_both_roles_of_an_application_get_a_password() -> None:
+    assert cluster_with(**example("secrets.md", "app_b")).password_roles[1:] == ("app_a", "app_b")

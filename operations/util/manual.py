@@ -20,7 +20,7 @@ RENAMED = {"replaceahostkeepingitsnameandaddress": "replaceahostkeepingitsname"}
 
 @cache
 def pages() -> dict[str, Path]:
-    """Return the files by name, such as "restore" or "figures/backups"."""
+    """Return the files by name, such as "restore" or "figures/others"."""
     paths = sorted(FOLDER.rglob("*.md"))
     named = {path.relative_to(FOLDER).with_suffix("").as_posix(): path for path in paths}
     return named | {"changelog": PROJECT / "CHANGELOG.md"}

@@ -26,8 +26,7 @@ that will cost. A deploy refuses unknown names and invalid values before it chan
 `pgha deploy --set name=value` overrides a setting for one run.
 
 Directories are absolute paths with at least two levels, and files are relative to the inventory.
-Networks have no host bits, and URLs no slash at the end. Schedules are `OnCalendar` expressions of
-systemd. The last column says what a change costs:
+Networks have no host bits, and URLs no slash at the end. The last column says what a change costs:
 
 | Change | Effect |
 |---|---|

@@ -5,7 +5,7 @@
 
 The scale is pgbench's: 350 is about 5 GB. Runs on its own containers (testbed pgha-bench); --keep
 leaves them. Data travels between hosts over TLS or SSH as in a real cluster, but all hosts share
-one machine. A complete run replaces docs/figures/backups.md. No measured time fails the run.
+one machine. A complete run replaces docs/contributors/backups.md. No measured time fails the run.
 """
 
 import argparse
@@ -26,7 +26,7 @@ from tests.testbed import control
 from tests.testbed.control import ROOT, DockerControl
 from tests.testbed.hosts import secrets_file
 
-PAGE = ROOT / "docs" / "figures" / "backups.md"
+PAGE = ROOT / "docs" / "contributors" / "backups.md"
 COMMAND_SECONDS = 3600.0
 LEVELS = {"zst": "server-zstd:3", "lz4": "server-lz4:1", "gz": "server-gzip:6"}
 PGBACKREST = "cd / && runuser -u postgres -- pgbackrest --stanza=pgha --log-level-console=warn"

@@ -1,4 +1,4 @@
-"""docs/figures/backups.md: the figures of the backup benchmarks."""
+"""docs/contributors/backups.md: the figures of the backup benchmarks."""
 
 import os
 import platform

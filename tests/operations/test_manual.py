@@ -23,7 +23,7 @@ def test_a_section_is_found_by_its_words_or_its_link() -> None:
 
 
 def test_a_page_in_a_folder_is_not_taken_for_its_namesake() -> None:
-    assert manual.text("figures/backups.md") != manual.text("../backups.md")
+    assert manual.text("contributors/backups.md") != manual.text("../backups.md")
     assert manual.title("contributors/decisions") == "Decisions"
 
 
