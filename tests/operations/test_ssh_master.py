@@ -19,5 +19,6 @@ assert signal.sigtimedwait(awaited, 20)
 def test_a_master_that_has_overlooked_the_signal_is_woken():
     words = ["sh", "-c", WHILE_STDIN_IS_OPEN, "sh", sys.executable, "-c", WAITS_AGAIN]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as master:
+        assert master.stdout
         master.stdout.readline()
     assert master.returncode == 0
