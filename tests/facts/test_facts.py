@@ -6,6 +6,7 @@ If a command only needs a shell, it also runs on this machine, and its real outp
 import hashlib
 import json
 import os
+import pwd
 import shlex
 import shutil
 import subprocess
@@ -207,7 +208,10 @@ def test_data_directory_reports_its_contents(
     assert state["free_mib"] > 0
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a directory to postgres")
+@pytest.mark.skipif(
+    os.geteuid() != 0 or "postgres" not in {user.pw_name for user in pwd.getpwall()},
+    reason="it needs root, and the user postgres",
+)
 def test_an_empty_data_directory_belongs_to_postgres(tmp_path: Path) -> None:
     data = tmp_path / "pgdata"
     data.mkdir()
