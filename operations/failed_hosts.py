@@ -3,11 +3,12 @@
 from collections.abc import Callable
 
 from pyinfra import inventory, state
-from pyinfra.api.exceptions import DeployError
 
 from operations import run
 from operations.util import connection, patches
+from operations.util.errors import report_errors
 from operations.util.run_state import per_run
+from pgha.errors import ClusterError
 
 indispensable = per_run(set[str])
 """The hosts without which not even a partial task continues."""
@@ -32,13 +33,14 @@ def _lacks_member() -> bool:
     return bool(failed & indispensable() if run.task().is_partial else failed)
 
 
+@report_errors()
 def catch_up() -> None:
     """Treat the hosts as if pgha had chosen them before pyinfra connected."""
     down = {inventory.get_host(name) for name in connection.down()}
     state.active_hosts -= down
     state.failed_hosts = {*filter(state.is_host_in_limit, state.failed_hosts | down)}
     if _lacks_member():
-        raise DeployError(
-            "a host of the cluster has failed before the call of deploy_cluster()\n"
-            "    HINT: Its error is printed above. Nothing was changed."
+        raise ClusterError(
+            "a host of the cluster has failed before the call of deploy_cluster()",
+            "Its error is printed above. Nothing was changed.",
         )

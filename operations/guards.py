@@ -4,17 +4,19 @@ If going on could lose data, raise ClusterError, also if the state is unknown. A
 predicts trouble calls `refuse`, and only with evidence: without an answer, it warns.
 """
 
+from collections.abc import Sequence
+
 from operations import run
 from operations.util.screen import tell
 from pgha.errors import ClusterError
 from pgha.tasks import option
 
 
-def refuse(problem: str, hint: str) -> None:
+def refuse(problem: str, hint: str, details: Sequence[str] = ()) -> None:
     """Raise ClusterError, unless the user has chosen to go on anyway."""
     override = option("anyway", "yes")
     if "anyway" not in run.task().options.split():
-        raise ClusterError(problem, hint)
+        raise ClusterError(problem, hint, details)
     if not run.options().anyway:
-        raise ClusterError(problem, f"{hint} To accept this, add {override}.")
-    tell(f"Warning: {override} overrides this refusal: {problem}")
+        raise ClusterError(problem, f"{hint} To accept this, add {override}.", details)
+    tell("\n    ".join([f"Warning: {override} overrides this refusal: {problem}", *details]))

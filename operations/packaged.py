@@ -5,10 +5,8 @@ from pathlib import Path
 from types import CodeType
 from typing import Any
 
-import click
 from pyinfra import host, inventory, local, state
 from pyinfra.api import Host, deploy
-from pyinfra.api.exceptions import DeployError
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
@@ -17,10 +15,11 @@ from operations.util import connection, patches, reading, screen
 from operations.util.errors import report_errors
 from operations.util.run_state import once, per_run
 from pgha import tasks
+from pgha.errors import ClusterError
 from pgha.inventory import user_files
 
 CALL_HINT = (
-    "\n    HINT: Call it once, for all hosts, outside of conditions and loops."
+    "Call it once, for all hosts, outside of conditions and loops."
     " It changes only the hosts of the cluster."
 )
 
@@ -30,11 +29,7 @@ _calls = per_run(dict[Host, str])
 
 def deploy_cluster() -> None:
     """Run deploy.py for a host of the cluster. Any other host waits for its end."""
-    if has_called(host):
-        raise DeployError(f"deploy_cluster() was called twice for {host.name}{CALL_HINT}")
-    # With a condition, a host could skip the step that saves the secrets, or a restart.
-    if patches.arguments_in_force(host)["_if"]:
-        raise DeployError(f"cannot call deploy_cluster() with the condition _if{CALL_HINT}")
+    _check_call()
     if host.name in connection.down():
         return
     wait_for_all()
@@ -46,6 +41,15 @@ def deploy_cluster() -> None:
     wait_for_all()
     if run.is_preview():
         preview.pending_operations(host)  # now, while it is connected
+
+
+@report_errors()
+def _check_call() -> None:
+    if has_called(host):
+        raise ClusterError(f"deploy_cluster() was called twice for {host.name}", CALL_HINT)
+    # With a condition, a host could skip the step that saves the secrets, or a restart.
+    if patches.arguments_in_force(host)["_if"]:
+        raise ClusterError("cannot call deploy_cluster() with the condition _if", CALL_HINT)
 
 
 def has_called(member: Host) -> bool:
@@ -111,14 +115,15 @@ def begin() -> None:
 class _Guard(BaseStateCallback):
     @override
     def operation_start(self, state: Any, op_hash: str) -> None:  # type: ignore[override]
-        if problem := _missing_call():
-            raise DeployError(problem)
+        with report_errors():
+            if problem := _missing_call():
+                raise ClusterError(problem, CALL_HINT)
 
 
 def _check_preview() -> str:
     """Refuse instead of the other results, since a preview starts no operation."""
     if run.has_completed() and (problem := _missing_call()):
-        raise click.ClickException(problem)
+        run.refuse_at_end(problem, CALL_HINT)
     return ""
 
 
@@ -128,7 +133,7 @@ def _missing_call() -> str:
     if not _calls():
         return ""
     if missing := sorted(name for name, call in calls.items() if call is None):
-        return f"deploy_cluster() was not called for {', '.join(missing)}{CALL_HINT}"
+        return f"deploy_cluster() was not called for {', '.join(missing)}"
     if len({*calls.values()}) > 1:
-        return f"deploy_cluster() was called from several places{CALL_HINT}"
+        return "deploy_cluster() was called from several places"
     return ""

@@ -56,7 +56,7 @@ PHASES = {
 command_line: dict[str, Any] = {}
 """pyinfra's options. config.py stores them, since click gives them to the main greenlet only."""
 
-unfit_hosts: dict[str, tuple[str, str]] = {}
+unfit_hosts: dict[str, ClusterError] = {}
 """By host name, why a health check leaves out a host that answers, and what to do."""
 
 
@@ -267,7 +267,7 @@ def is_member(node: Node) -> bool:
 
 def drop_host(name: str, error: ClusterError) -> None:
     """Continue without a host, and report the reason in the check of the hosts."""
-    unfit_hosts[name] = error.problem, error.hint
+    unfit_hosts[name] = error
     state.fail_hosts({inventory.get_host(name)})
 
 
@@ -301,21 +301,25 @@ def require_hosts() -> None:
         for pattern in command_line.get(option) or ():
             if pattern not in groups and not any(fnmatch(name, pattern) for name in names):
                 known = [*names, *(group for group in GROUPS if group in groups)]
-                raise click.ClickException(
-                    f"--{option} {pattern} matches no host and no group\n"
-                    f"    HINT: Hosts and groups are {', '.join(dict.fromkeys(known))}."
+                refuse_at_end(
+                    f"--{option} {pattern} matches no host and no group",
+                    f"Hosts and groups are {', '.join(dict.fromkeys(known))}.",
                 )
     if any(state.is_host_in_limit(member) for member in inventory):
         return
     if names:
-        raise click.ClickException(
-            "no host takes part in this run\n    HINT: --exclude removes every host. Leave it out."
+        refuse_at_end(
+            "no host takes part in this run", "--exclude removes every host. Leave it out."
         )
     path = command_line.get("inventory")
     problem = f"{path} names no hosts" if Path(str(path)).exists() else f"{path} does not exist"
-    raise click.ClickException(
-        f"{problem}\n    HINT: Give the path of your inventory, such as inventory.py."
-    )
+    refuse_at_end(problem, "Give the path of your inventory, such as inventory.py.")
+
+
+def refuse_at_end(problem: str, hint: str) -> NoReturn:
+    """Raise the error that click expects. pyinfra, which would report its own, may have ended."""
+    error = ClusterError(problem, hint)
+    raise click.ClickException(str(error)) from error
 
 
 # --- phases -----------------------------------------------------------------------------------

@@ -4,14 +4,15 @@ import signal
 
 import click
 from pyinfra import config, inventory, state
-from pyinfra.api.exceptions import DeployError
 
 from operations import failed_hosts, packaged, run
 from operations.preflight import hosts
 from operations.procedures.leaving import connections
 from operations.util import connection, patches
+from operations.util.errors import report_errors
 from operations.util.run_state import once
 from pgha import tasks
+from pgha.errors import ClusterError
 from pgha.hosts import GROUPS
 
 
@@ -59,14 +60,15 @@ def wait_for_call(context: click.Context) -> None:
 
 
 @once
+@report_errors()
 def begin_at_call(context: click.Context) -> None:
     """Make this a run of pgha, unless it is one. pyinfra has connected, but changed nothing."""
     if state.is_executing:
-        raise DeployError(f"cannot call deploy_cluster() in an operation{packaged.CALL_HINT}")
+        raise ClusterError("cannot call deploy_cluster() in an operation", packaged.CALL_HINT)
     if not tasks.own_script:
-        raise DeployError(
-            "cannot call deploy_cluster() in this run of one of pgha's scripts\n"
-            "    HINT: Run your script by itself."
+        raise ClusterError(
+            "cannot call deploy_cluster() in this run of one of pgha's scripts",
+            "Run your script by itself.",
         )
     if run.has_started():
         return

@@ -19,6 +19,7 @@ from typing_extensions import override
 
 from operations import sessions
 from operations.util.connection import SUDO_PASSWORD
+from operations.util.errors import original
 from operations.util.failures import LastErrors, ProgramError
 from pgha.cluster import Cluster
 from pgha.deploy import record
@@ -107,7 +108,7 @@ class Commands(click.Group):
             click.echo("interrupted\n    HINT: Run the same command again.", err=True)
             sys.exit(130)
         except (ClusterError, PyinfraError) as error:
-            ending.fail(ending.describe(str(error)))
+            ending.fail(ending.describe(original(error)))
             sys.exit(error.status if isinstance(error, ProgramError) else 1)
         ending.succeed()
 

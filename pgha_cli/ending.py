@@ -16,8 +16,9 @@ from facts.patroni import PatroniStatus
 from facts.unfinished import OpenImports, Unfinished
 from operations import preflight, run
 from operations.util import connection, failures, manual, screen
-from operations.util.failures import AGAIN, HINT
+from operations.util.failures import AGAIN
 from operations.util.reading import read, read_if_up
+from pgha.errors import ClusterError
 from pgha.procedures import states
 from pgha.procedures.states import Condition, Work
 from pgha.safety import PatroniMember, leader
@@ -45,36 +46,43 @@ def fail(text: str) -> None:
         click.echo(f"The complete log: {name}", err=True)
 
 
-def describe(message: str) -> str:
+def describe(error: ClusterError | None) -> str:
     """Return the error that has ended this run. Unless it is a refusal, look at the hosts again.
 
-    + message: "" if the run has reached its end, but without some of its hosts or work
+    + error: None if the run has reached its end, but without some of its hosts or work
     """
     terminal = screen.current()
     if not terminal:
-        return f"Error: {message}"
-    cause = failures.explained(message)
-    is_refusal = cause == message and not (terminal.has_begun or state.failed_hosts)
-    if is_refusal or not run.task().uses:
-        return f"Error: {cause}"
-    try:
-        return _with_state(cause)
-    except Exception:  # whatever the hosts answer now, it must not hide the first error
-        logger.info(traceback.format_exc())
-        return f"Error: {cause}"
+        return f"Error: {error or ''}"
+    cause = failures.explained(error)
+    is_refusal = cause is error and not (terminal.has_begun or state.failed_hosts)
+    if not is_refusal and run.task().uses:
+        try:
+            return _with_state(cause)
+        except Exception:  # whatever the hosts answer now, it must not hide the first error
+            logger.info(traceback.format_exc())
+    return f"Error: {cause or ''}"
 
 
-def _with_state(cause: str) -> str:
+def _with_state(cause: ClusterError | None) -> str:
     state.pool.kill()  # pyinfra may still be preparing the other hosts
     known = {*connection.down()} if cause else set()
-    cause = cause or f"{count(len(connection.down()), 'host')} did not answer"
-    problem, hint = cause.rsplit(HINT, 1) if HINT in cause else (cause, AGAIN)
+    cause = cause or ClusterError(f"{count(len(connection.down()), 'host')} did not answer", AGAIN)
     members, conditions = _look()
     lost = [name for name in connection.down() if name not in known]
-    causes = [f"{name} does not answer: {connection.down()[name]}" for name in lost]
-    causes += [*failures.of_requests(), *_member_errors(members, problem)]
-    advice = _advice(hint, lost, conditions)
-    return f"{_error(problem, causes)}{HINT}{advice}\n{_state(members, conditions)}"
+
+    details = failures.without_progress(cause.details)
+    report = []
+    if len(details) > failures.MOST_LINES:  # such as that of pg_upgrade
+        report = [f"    {line}" for line in details]
+        details = failures.main_lines(details)
+    details += [f"{name} does not answer: {connection.down()[name]}" for name in lost]
+    details += failures.of_requests()
+    details += _member_errors(members, cause)
+
+    hint = _advice(cause.hint or AGAIN, lost, conditions)
+    error = ClusterError(cause.problem, hint, details[:MOST_DETAILS])
+    return "\n".join([*report, f"Error: {error}", _state(members, conditions)])
 
 
 def _look() -> tuple[list[PatroniMember], list[Condition]]:
@@ -116,39 +124,25 @@ def _work(name: str) -> Work | None:
         return None
 
 
-def _member_errors(members: list[PatroniMember], problem: str) -> list[str]:
-    """Return what the members that do not work have logged, unless the problem says it already.
+def _member_errors(members: list[PatroniMember], error: ClusterError) -> list[str]:
+    """Return what the members that do not work have logged, unless an error says it already.
 
-    If the problem has no output of a program, the members that it names may know more, too.
+    If the error has no output of a program, the members on which it happened may know more, too.
     """
     readable = preflight.survey().nodes.keys() - connection.down()
     lines = []
     with gevent.Timeout(ANSWER_SECONDS, False):
         for member in members:
-            is_named = member.name in problem and "\n" not in problem
-            if member.name in readable and (is_named or not member.is_healthy):
-                lines += failures.logged_by(member.name, "patroni")
-    return [line for line in lines if line.partition(": ")[2] not in problem]
-
-
-def _error(problem: str, causes: list[str]) -> str:
-    """Return a problem with as many causes as there is room for.
-
-    A long report, such as that of pg_upgrade, comes first. The problem repeats its main lines.
-    """
-    headline, *lines = problem.splitlines()
-    details = failures.without_progress(lines)
-    report = details if len(details) > failures.MOST_LINES else []
-    if report:
-        details = failures.with_output(headline, report).splitlines()[1:]
-    details += [f"    {cause}" for cause in causes]
-    return "\n".join([*report, f"Error: {headline}", *details[:MOST_DETAILS]])
+            may_know_more = member.name in error.hosts and not error.details
+            if member.name in readable and (may_know_more or not member.is_healthy):
+                lines += failures.logged_by(member.name, "patroni", [error.problem, *error.details])
+    return lines
 
 
 def _advice(hint: str, lost: list[str], conditions: list[Condition]) -> str:
     """Return a hint with what a lost host, or this task's unfinished work, needs."""
     if lost:
-        then = "Then run the same command again." if AGAIN in hint else hint
+        then = "Then run the same command again." if hint == AGAIN else hint
         hint = f"Bring {listed(lost)} back, or see docs/hosts.md to replace a host. {then}"
     return " ".join([hint, *(each.hint for each in conditions if each.state & run.task().finishes)])
 

@@ -17,6 +17,7 @@ from pyinfra.api.output import set_echo, set_formatter
 from pyinfra_cli.cli import cli as pyinfra_command
 from pyinfra_cli.exceptions import UnexpectedExternalError, UnexpectedMixin
 
+from operations.util.errors import original
 from operations.util.failures import LastErrors
 from operations.util.screen import Screen
 from pgha import tasks
@@ -78,7 +79,7 @@ def run(
             error, status = failure, 1
         except SystemExit as end:
             status = int(end.code or 0)
-        text = ending.describe(_message(error)) if status == 1 else ""
+        text = ending.describe(_cause(error) if error else None) if status == 1 else ""
     terminal.close()
     if text:
         ending.fail(text)
@@ -135,15 +136,15 @@ def _set_up_pyinfra() -> None:
     os.environ["PYINFRA_PROGRESS"] = "off"
 
 
-def _message(error: click.ClickException | None) -> str:
+def _cause(error: click.ClickException) -> ClusterError:
     if isinstance(error, UnexpectedExternalError):
         if isinstance(error.exception, UnexpectedExternalError):  # in a file that it includes
-            return _message(error.exception)
+            return _cause(error.exception)
         if _is_own_mistake(error):
-            return str(user_files.mistake(Path(error.filename), error.exception))
-    if isinstance(error, UnexpectedMixin):
-        return f"{type(error.exception).__name__}: {error.exception}"
-    return error.message if error else ""
+            return user_files.mistake(Path(error.filename), error.exception)
+    if isinstance(error, UnexpectedMixin) and not isinstance(error.exception, ClusterError):
+        return ClusterError(f"{type(error.exception).__name__}: {error.exception}", "")
+    return original(getattr(error, "exception", error))
 
 
 def _is_own_mistake(error: UnexpectedExternalError) -> bool:

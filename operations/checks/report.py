@@ -13,7 +13,7 @@ from pyinfra import host, state
 from facts.services import LastError
 from operations import operation, run
 from operations.checks.result import Check, CheckResult, Readings, result
-from operations.util.failures import AGAIN, with_output
+from operations.util.failures import AGAIN, main_lines
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -56,7 +56,7 @@ def print_report(node: Node, checks: Sequence[Check], readings: Readings) -> Non
         if failed := [(name, outcome) for name, outcome in results if outcome.status == "failed"]:
             name, first = failed[0]  # it may be far above the end of the table
             evidence = f"{name}: {first.evidence}".splitlines()
-            raise ClusterError(with_output(summary(results), evidence), first.hint or AGAIN)
+            raise ClusterError(summary(results), first.hint or AGAIN, main_lines(evidence))
     host.noop("health checks change nothing")
 
 
@@ -67,7 +67,7 @@ def _hosts(cluster: Cluster) -> CheckResult:
         [name for name in included if name not in failed],
         [name for name in included if name in failed - run.unfit_hosts.keys()],
         [member.name for member in cluster.hosts if member.name not in included],
-        list(run.unfit_hosts.values()),
+        [(each.problem, each.hint) for each in run.unfit_hosts.values()],
     )
 
 

@@ -64,6 +64,7 @@ def update_credentials(node: Node, secrets: Secrets, may_wait: bool = False) -> 
             raise ClusterError(
                 f"etcd does not answer {host.name}, or rejects its password",
                 f"Look at `{ETCDCTL} endpoint health` there.",
+                hosts=[host.name],
             )
         host.noop("etcd does not answer yet, so the old password stays")
         return

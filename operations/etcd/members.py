@@ -280,7 +280,9 @@ def _are_bare(node: Node, paths: _Paths) -> bool:
 def _read_local(member: Host, paths: _Paths) -> EtcdLocal:
     current = read(FilesAndUnits, on=member.name, fresh=True, paths=paths.also, units=[])
     if current is None:
-        raise ClusterError(f"could not determine whether {member.name} has etcd data", ABOVE)
+        raise ClusterError(
+            f"could not determine whether {member.name} has etcd data", ABOVE, hosts=[member.name]
+        )
     return paths.local(current)
 
 

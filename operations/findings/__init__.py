@@ -140,7 +140,7 @@ def _with_clients(cluster: Cluster, finding: Finding, is_primary: bool) -> Findi
     port = cluster.haproxy.rw_port if is_primary else cluster.haproxy.ro_port
     clients = Counter[str]()
     for proxy in cluster.haproxy_hosts:
-        if proxy.name in run.active_hosts() and proxy.address in finding.problem:
+        if proxy.name in run.active_hosts():
             clients.update(read_if_up(ClientAddresses, proxy.name, ports=[port]))
     if not clients:
         return finding

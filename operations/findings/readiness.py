@@ -66,10 +66,10 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
     if not within(has_candidate, PATIENT_SECONDS):
         candidates = sorted(candidates, key=lacks_data)
         problems, hint = readiness.describe(found[candidates[0]])
-        refusal = "\n  ".join([f"cannot switch over to {candidates[0]}", *problems])
+        refusal = f"cannot switch over to {candidates[0]}"
         if lacks_data(candidates[0]):
-            raise ClusterError(refusal, hint)
-        guards.refuse(refusal, hint)
+            raise ClusterError(refusal, hint, problems)
+        guards.refuse(refusal, hint, problems)
     doubts = readiness.doubts(needs)
     for line in readiness.describe(doubts)[0]:
         tell(f"Warning: {line}.")

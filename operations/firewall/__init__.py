@@ -103,7 +103,7 @@ def try_ports(node: Node) -> None:
         return
     errors = read(ConnectionErrors, targets=[*targets], seconds=5)
     if errors is None:
-        raise ClusterError(f"could not try connections from {node.name}", ABOVE)
+        raise ClusterError(f"could not try connections from {node.name}", ABOVE, hosts=[node.name])
     for target, error in errors.items():
         # The host was reached, but no service listens there yet. This also hides a firewall that
         # refuses connections in the same way.

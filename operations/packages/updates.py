@@ -43,6 +43,7 @@ def find(node: Node) -> tuple[list[Update], list[Update], list[str]]:
         raise ClusterError(
             f"could not read the package lists of {node.name}",
             f"Run `sudo {command}` there to see why.",
+            hosts=[node.name],
         )
     own = own_packages(node, packages.needed(node))
     held = read(HeldPackages, on=node.name, family=family)

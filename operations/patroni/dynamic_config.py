@@ -149,7 +149,9 @@ def restart_pending(node: Node) -> Commands:
         if restarted.count(member.name) > 1:
             hint = LOWERS_HINT if member.only_lowers else LOOK_HINT
             raise ClusterError(
-                f"{member.name} still has a pending restart after two restarts", hint
+                f"{member.name} still has a pending restart after two restarts",
+                hint,
+                hosts=[member.name],
             )
         restarted.append(member.name)
         name, scope = QuoteString(member.name), QuoteString(node.cluster.general.name)

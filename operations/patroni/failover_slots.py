@@ -136,6 +136,7 @@ def with_copies(node: Node, members: Sequence[PatroniMember]) -> list[PatroniMem
             f"cannot switch over: could not read the replication slots of {primary}",
             "End some of its sessions if it has no free connection."
             f" `{command('switchover', force='yes')}` may lose slots.",
+            hosts=[primary],
         )
     return [member for member in members if not missing.get(member.name)]
 

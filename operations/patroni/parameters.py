@@ -138,4 +138,5 @@ def _require_for_data(
         raise ClusterError(
             f"cannot lower wal_level: could not read the replication slots of {name}",
             'Keep it with "wal_level": "logical" in postgresql_parameters until PostgreSQL runs.',
+            hosts=[name],
         )

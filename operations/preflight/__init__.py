@@ -196,7 +196,9 @@ def _refuse_new_secrets(node: Node) -> None:
         except ConnectError:
             continue
         if trusted is None:
-            raise ClusterError(f"could not read {CA_FILE} on {name}", "Connect with ssh.")
+            raise ClusterError(
+                f"could not read {CA_FILE} on {name}", "Connect with ssh.", hosts=[name]
+            )
         if trusted:
             changes.require_cluster(node, name)
             raise ClusterError(

@@ -154,7 +154,9 @@ def _look(found: Survey, more: More) -> None:
         if isinstance(work, states.Work):
             found.work[name] = work
         elif task.runs_in != ANY:
-            raise ClusterError(f"could not read the state of {name}", "Connect with ssh.")
+            raise ClusterError(
+                f"could not read the state of {name}", "Connect with ssh.", hosts=[name]
+            )
     found.conditions = states.of_hosts(found.work)
     if matters & OUTAGES:
         _add_outages(found)
@@ -219,7 +221,9 @@ def _identify(this_host: Host) -> Node:
     name, address = this_host.name, this_host.address
     info = read(HostIdentity, on=name, _sudo=False)
     if info is None:
-        raise ClusterError(f"{name} did not answer", "Connect to it with ssh as this user.")
+        raise ClusterError(
+            f"{name} did not answer", "Connect to it with ssh as this user.", hosts=[name]
+        )
     if info["sudo"] == "missing":
         raise ClusterError(
             f"{name} does not have sudo", "Install the package sudo there. Root needs it, too."

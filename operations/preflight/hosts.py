@@ -58,7 +58,9 @@ def choose() -> None:
             problem = f"could not connect to it: {down[each.name]}"
             raise _missing(each.name, connection.hanging().get(each.name, problem))
     for name, cause in connection.hanging().items():
-        run.unfit_hosts[name] = f"{name} cannot work: {cause}", connection.HANGING_HINT
+        run.unfit_hosts[name] = ClusterError(
+            f"{name} cannot work: {cause}", connection.HANGING_HINT
+        )
     # In a partial task, hosts that are down stay in the run, and pyinfra marks them as failed.
     # So it does with the other hosts, whose steps are then missing.
     staying = members if task.is_partial else [each for each in used if each.connected]
@@ -74,9 +76,10 @@ def _refuse_without_hosts() -> NoReturn:
         raise ClusterError(f"{name} cannot work: {cause}", connection.HANGING_HINT)
     down = connection.down()
     problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
+    if problems:
+        raise ClusterError(problems[0], "Try ssh to it as the deploying user.", problems[1:])
     raise ClusterError(
-        "\n".join(problems) or f"this run has no host of {listed(run.task().uses)}",
-        "Try ssh to it as the deploying user." if down else "Leave out --limit and --exclude.",
+        f"this run has no host of {listed(run.task().uses)}", "Leave out --limit and --exclude."
     )
 
 

@@ -198,6 +198,7 @@ def wait_healthy(node: Node) -> None:
         raise ClusterError(
             f"could not switch over to {request.new}: {primary} is still the primary",
             f"`journalctl -u patroni` on both says why. Try again when {request.new} streams.",
+            hosts=[primary, request.new],
         )
     if primary != request.new:
         other = f"{primary} has become the primary instead of {request.new}"
@@ -276,5 +277,6 @@ def _plan(
         raise NotReady(
             f"{new.name} does not have copies of all replication slots yet",
             'See "Replicate changes to other systems" in docs/cdc.md.',
+            hosts=[new.name],
         )
     return old, new

@@ -79,7 +79,7 @@ def _require_success(problem: str, name: str, status: int, output: list[str]) ->
     """patronictl exits with 0 even if Patroni reports a failure."""
     if status or any(line.startswith("Failed: ") for line in output):
         messages = [line for line in output if not line.startswith(("+", "|"))]  # not its table
-        raise ProgramError(problem, messages, _hint(name), status or 1)
+        raise ProgramError(problem, messages, _hint(name), status or 1, [name])
 
 
 def _wait_until_running(cluster: Cluster, name: str) -> None:
@@ -94,7 +94,7 @@ def _wait_until_running(cluster: Cluster, name: str) -> None:
         has_started = within(is_running, START_SECONDS)
     is_busy = seen[-1] in BUSY and not any("failed" in state for state in seen)
     if not (has_started or is_busy):
-        raise ClusterError(f"PostgreSQL on {name} has not started", _hint(name))
+        raise ClusterError(f"PostgreSQL on {name} has not started", _hint(name), hosts=[name])
     click.echo(f"{name} is {seen[-1]}.")
 
 
@@ -129,7 +129,7 @@ def _wait_until_streaming(cluster: Cluster, name: str, source: str) -> None:
     elif is_working and not last_error(PROGRESS_SECONDS):
         click.echo(f"{name} is {member.state}, and catching up. `pgha status` shows its lag.")
     else:
-        raise ClusterError(f"{name} neither streams nor catches up", _hint(name))
+        raise ClusterError(f"{name} neither streams nor catches up", _hint(name), hosts=[name])
 
 
 def _status(cluster: Cluster, name: str, source: str) -> PatroniMember:
@@ -147,6 +147,7 @@ def _check_replica(cluster: Cluster, name: str) -> None:
         raise ClusterError(
             f"Patroni on {name} does not answer",
             f"`pgha status` and `pgha logs {name}` show why. Start it first.",
+            hosts=[name],
         )
     if warning := without_copy(members, name, cluster.general.durability):
         warn(warning)

@@ -101,6 +101,7 @@ def unlock_sudo(names: Collection[str]) -> None:
             f"sudo on {host.name} did not accept the password",
             "Log in there with ssh, and try `sudo true`. A host with another password than the"
             " others needs _sudo_password in its data.",
+            hosts=[host.name],
         )
 
 

@@ -20,7 +20,6 @@ from pgha.systems.logs import excerpt, of_start
 from pgha.text import listed, printable
 
 AGAIN = "Remove the cause, and run the same command again."
-HINT = "\n    HINT: "
 MOST_LINES = 5  # of a program's output, in an error
 # PostgreSQL logs these shortly before a fatal error that says only which step has failed.
 REASON = re.compile(r"\bLOG: +(could not|invalid (?!record|magic)|unrecognized|syntax error).*")
@@ -36,11 +35,18 @@ _last_errors: dict[str, list[str]] = {}
 class ProgramError(ClusterError):
     """A program on a host has failed. `pgha` exits with its status."""
 
-    def __init__(self, problem: str, output: Sequence[str], hint: str, status: int = 1) -> None:
+    def __init__(
+        self,
+        problem: str,
+        output: Sequence[str],
+        hint: str,
+        status: int = 1,
+        hosts: Sequence[str] = (),
+    ) -> None:
         self.status = status
         for line in output:  # the message has only some of them
             logger.info("%s", line)
-        super().__init__(with_output(problem, output), hint)
+        super().__init__(problem, hint, main_lines(output), hosts)
 
 
 class LastErrors(logging.Handler):
@@ -62,40 +68,44 @@ def without_progress(output: Iterable[str]) -> list[str]:
     return [line for line in output if not PROGRESS.match(line)]
 
 
-def with_output(problem: str, output: Sequence[str]) -> str:
-    """Return a problem with the first error and the last lines of a program."""
+def main_lines(output: Sequence[str]) -> list[str]:
+    """Return the first error and the last lines of a program."""
     lines = excerpt([line.strip() for line in without_progress(output)])
     if len(lines) > MOST_LINES:
         lines = [*lines[:2], "…", *lines[-2:]]
-    return "\n    ".join([problem, *lines])
+    return lines
 
 
-def explained(message: str) -> str:
-    """Return the message that has ended this run, with the output of what has failed.
+def explained(error: ClusterError | None) -> ClusterError | None:
+    """Return why this run has ended, with the output of what has failed.
 
-    pyinfra's own messages, which have no hint, only count the hosts.
+    That is the same object if there is nothing to add. pyinfra's own errors, which have no hint,
+    only count the hosts.
+
+    + error: None if the run has reached its end, but without some of its hosts or work
     """
     failed = {
         name: (f"{name}: {title} failed", [*meta.stdout_lines, *meta.stderr_lines])
         for name, title, meta in _completed()
         if not meta.did_succeed()
     }
-    if HINT in message and not failed:
-        problem, hint = message.rsplit(HINT, 1)
-        output = [line for name, lines in _last_errors.items() if name in problem for line in lines]
-        return message if "\n" in problem else str(ProgramError(problem, output, hint))
+    if error and error.hint and not failed:
+        output = [line for name in error.hosts for line in _last_errors.get(name, [])]
+        if output and not error.details:
+            return ProgramError(error.problem, output, error.hint, hosts=error.hosts)
+        return error
     left = {member.name for member in state.failed_hosts & state.activated_hosts}
     for name in sorted(left - run.unfit_hosts.keys()):
         failed.setdefault(name, (f"could not read the state of {name}", []))
     if not failed:
-        earlier = [*postponed(), *(ClusterError(*each) for each in run.unfit_hosts.values())]
-        return message or str(next(iter(earlier), ""))
+        earlier = [*postponed(), *run.unfit_hosts.values()]
+        return error or next(iter(earlier), None)
     name, *others = failed
     problem, output = failed[name]
     if others:
         problem += f" (also failed: {listed(others)})"
     output = _with_journal(name, output or _last_errors.get(name, []))
-    return str(ProgramError(problem, output, AGAIN))
+    return ProgramError(problem, output, AGAIN, hosts=[name])
 
 
 def _completed() -> Iterator[tuple[str, str, OperationMeta]]:
@@ -128,8 +138,11 @@ def _with_journal(name: str, output: list[str]) -> list[str]:
     return [*of_start(journal), job[0]]
 
 
-def logged_by(name: str, unit: str) -> list[str]:
-    """Return the last error of a service in the last minute, with the lines that explain it."""
+def logged_by(name: str, unit: str, shown: Sequence[str] = ()) -> list[str]:
+    """Return the last error of a service in the last minute, with the lines that explain it.
+
+    + shown: texts that the user gets anyway. What they quote is left out.
+    """
     cause = read_if_up(LastError, name, fresh=True, unit=unit, seconds=60, _ignore_errors=True)
     if not cause:
         return []
@@ -138,4 +151,6 @@ def logged_by(name: str, unit: str) -> list[str]:
     reasons = [reason[0] for reason in map(REASON.search, before.splitlines()[-4:]) if reason]
     detail = re.match(r"\n.*\b(DETAIL: .*)", after)
     lines = [*reasons[-1:], cause.problem, *(detail.groups() if detail else ())]
-    return [f"{name} has logged: {printable(line.removeprefix('LOG:').strip())}" for line in lines]
+    lines = [printable(line.removeprefix("LOG:").strip()) for line in lines]
+    news = [line for line in lines if not any(line in each for each in shown)]
+    return [f"{name} has logged: {line}" for line in news]

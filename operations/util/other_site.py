@@ -7,6 +7,7 @@ from pathlib import Path
 from pyinfra.api.exceptions import PyinfraError
 
 from operations.util import inventories
+from operations.util.errors import original
 from pgha import secrets, sites
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
@@ -44,8 +45,9 @@ def folder(cluster: Cluster, directory: Path) -> Folder:
     try:
         other = _read(path)
     except (ClusterError, PyinfraError) as error:
-        problem, _, hint = str(error).partition("\n    HINT: ")
-        raise ClusterError(f"{setting}: {problem}", hint or sites.SETUP_HINT) from None
+        cause = original(error)
+        hint = cause.hint or sites.SETUP_HINT
+        raise ClusterError(f"{setting}: {cause.problem}", hint, cause.details) from None
     back = "standby" if general.standby_of else "standby_of"
     given = vars(other.cluster.general)[back]
     if not given or resolved(path, given) != directory.resolve():

@@ -45,6 +45,7 @@ def set_booleans(booleans: list[str]) -> Commands:
         raise ClusterError(
             f"could not read the SELinux booleans {', '.join(booleans)} on {host.name}",
             "Run `getsebool -a` there.",
+            hosts=[host.name],
         )
     off = [name for name, is_set in current.items() if not is_set]
     if not off:
@@ -64,6 +65,7 @@ def label_paths(paths: dict[str, str]) -> Commands:
         raise ClusterError(
             f"could not read the SELinux labels of {', '.join(paths)} on {host.name}",
             "Run `ls -dZ` there.",
+            hosts=[host.name],
         )
     missing = [
         path for path, type_ in paths.items() if current["rules"].get(_pattern(path)) != type_

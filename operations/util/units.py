@@ -35,8 +35,8 @@ def run(unit: str, start: StringCommand | None = None, hint: str = "") -> Comman
         busy=lambda: last is not None,
     )
     if state.is_executing and last and last["failed"]:
-        log = "".join(f"\n    {line}" for line in last["log"])
         raise ClusterError(
-            f"{unit} failed on {host.name}{log}",
+            f"{unit} failed on {host.name}",
             hint or f"Look at `journalctl -u {unit}` there, then run this again.",
+            last["log"],
         )

@@ -90,6 +90,7 @@ def _error(what: str, seconds: float, seen: Seen, hint: str) -> ClusterError:
     return ClusterError(
         f"{host.name}: timed out after {seconds:.0f} s waiting for {what}{_colon(seen)}",
         " ".join(filter(None, (seen.error.hint, hint))),
+        hosts=[host.name],
     )
 
 

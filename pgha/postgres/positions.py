@@ -63,7 +63,7 @@ def right_primary(members: Mapping[str, Wal], dedicated: Collection[str]) -> str
     """Return the member that has all WAL of the others; raises ClusterError if there is none."""
     compared = {name: wal for name, wal in members.items() if not wal.is_kept}
     if conflicts := [*_conflicts(compared)]:
-        raise ClusterError("\n    ".join(["no member has all WAL", *conflicts]), HINT)
+        raise ClusterError("no member has all WAL", HINT, conflicts)
     complete = [name for name, wal in compared.items() if all(map(wal.contains, compared.values()))]
     if candidates := [name for name in complete if name not in dedicated]:
         return candidates[0]

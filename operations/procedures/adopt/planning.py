@@ -77,7 +77,9 @@ def _read_hosts(cluster: Cluster) -> dict[str, OldHost]:
     for host in cluster.hosts:
         old = read(HostBeforeAdoption, on=host.name, repository=cluster.pgbackrest.repository_path)
         if old is None:
-            raise ClusterError(f"could not read {host.name}", "Connect with ssh as this user.")
+            raise ClusterError(
+                f"could not read {host.name}", "Connect with ssh as this user.", hosts=[host.name]
+            )
         hosts[host.name] = old
     return hosts
 

@@ -26,7 +26,9 @@ def is_installed(node: Node) -> bool:
     fact, arguments = changes.request(node)
     applied = read(fact, **arguments)
     if applied is None:
-        raise ClusterError(f"could not read the state of {node.name}", "Connect with ssh.")
+        raise ClusterError(
+            f"could not read the state of {node.name}", "Connect with ssh.", hosts=[node.name]
+        )
     if not traces.matching([DIRECTORY, POLICY]):
         return False
     wanted = Record(node.name, settings=record.settings(node.cluster), version=record.version())

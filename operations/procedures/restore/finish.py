@@ -84,6 +84,7 @@ def take_full_backup(node: Node, plan: RestorePlan) -> Commands:
             raise ClusterError(
                 f"could not read the backups on {host.name}",
                 "Run `pgbackrest info` there to see why, then run this again to continue.",
+                hosts=[host.name],
             )
         timeline = _new_timeline(node.cluster, plan)
         backups = repository["backups"]

@@ -95,6 +95,7 @@ def swap_data(node: Node, plan: RestorePlan) -> Commands:
         raise ClusterError(
             f"the restored database on {host.name} is not promoted yet",
             "Run this again to continue.",
+            hosts=[host.name],
         )
     yield StringCommand(_swap_command(node.cluster, plan), "&&", START)
 

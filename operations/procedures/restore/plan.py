@@ -119,6 +119,7 @@ def progress_of(name: str, node: Node) -> RestoreState:
         raise ClusterError(
             f"could not read {work_dir(node.cluster)} on {name}",
             "Log in there with ssh, and check its disks with `df`.",
+            hosts=[name],
         )
     return progress
 

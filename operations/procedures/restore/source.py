@@ -128,6 +128,7 @@ def clone_source(node: Node) -> BackupSource:
                 f"{member.name} could not read backups of {repository.name}",
                 f"Deploy this cluster with clone_source. `{repository.command} info` there shows"
                 " the reason.",
+                hosts=[member.name],
             )
         keys = ssh_trust.read_keys_of(member.name, node.platform)
         key = (keys and keys["public_key"]) or "<deploy this cluster first to create the key>"

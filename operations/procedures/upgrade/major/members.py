@@ -40,7 +40,9 @@ def progress_of(name: str, node: Node) -> UpgradeState:
     """Return how far an upgrade is on a member; raises ClusterError if that cannot be read."""
     progress = read(MajorProgress, on=name, fresh=True, data_dir=node.cluster.postgresql.data_dir)
     if progress is None:
-        raise ClusterError(f"could not read {WORK} on {name}", "Log in there with ssh.")
+        raise ClusterError(
+            f"could not read {WORK} on {name}", "Log in there with ssh.", hosts=[name]
+        )
     return progress
 
 
@@ -104,8 +106,9 @@ def require_started(node: Node, plan: MajorPlan, role: str) -> Commands:
         yield _remove_command(node)
         if role == "primary":
             raise ClusterError(
-                f"could not upgrade; the cluster runs PostgreSQL {plan.old}, with all writes{log}",
+                f"could not upgrade; the cluster runs PostgreSQL {plan.old}, with all writes",
                 "The lines above say why. Correct that, and run this again.",
+                log,
             )
     elif primary.version == plan.new:
         _wait(node, "this member's upgrade")
@@ -113,14 +116,15 @@ def require_started(node: Node, plan: MajorPlan, role: str) -> Commands:
     is_due = role == "primary" or primary.version == plan.new
     if is_due and own.plan and own.state not in ("started", "kept", "finished"):
         raise ClusterError(
-            f"the upgrade has stopped on {node.name}{_log()}",
+            f"the upgrade has stopped on {node.name}",
             f"Correct that and run this again, or run {command('upgrade --undo')}.",
+            _log(),
         )
 
 
-def _log() -> str:
+def _log() -> list[str]:
     last = read(LastRun, fresh=True, unit=UNIT)
-    return "".join(f"\n    {line}" for line in (last["log"] if last else [])[-12:])
+    return last["log"][-12:] if last else []
 
 
 @operation("Remove the files of the upgrade")
