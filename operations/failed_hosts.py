@@ -5,7 +5,8 @@ from collections.abc import Callable
 from pyinfra import inventory, state
 
 from operations import run
-from operations.util import connection, patches
+from operations.internals import patches, runs
+from operations.util import connection
 from operations.util.errors import report_errors
 from operations.util.run_state import per_run
 from pgha.errors import ClusterError
@@ -37,8 +38,8 @@ def _lacks_member() -> bool:
 def catch_up() -> None:
     """Treat the hosts as if pgha had chosen them before pyinfra connected."""
     down = {inventory.get_host(name) for name in connection.down()}
-    state.active_hosts -= down
-    state.failed_hosts = {*filter(state.is_host_in_limit, state.failed_hosts | down)}
+    runs.deactivate(down)
+    runs.replace_failed(filter(state.is_host_in_limit, state.failed_hosts | down))
     if _lacks_member():
         raise ClusterError(
             "a host of the cluster has failed before the call of deploy_cluster()",

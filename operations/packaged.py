@@ -11,7 +11,8 @@ from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
 from operations import operation, preview, run, status
-from operations.util import connection, patches, reading, screen
+from operations.internals import runs, steps
+from operations.util import connection, reading, screen
 from operations.util.errors import report_errors
 from operations.util.run_state import once, per_run
 from pgha import tasks
@@ -33,7 +34,7 @@ def deploy_cluster() -> None:
     if host.name in connection.down():
         return
     wait_for_all()
-    _calls()[inventory.get_host(host.name)] = patches.last_operation(host)
+    _calls()[inventory.get_host(host.name)] = steps.last_added(host)
     if host.name in run.other_hosts():
         _report_without_cluster()
     else:
@@ -48,7 +49,7 @@ def _check_call() -> None:
     if has_called(host):
         raise ClusterError(f"deploy_cluster() was called twice for {host.name}", CALL_HINT)
     # With a condition, a host could skip the step that saves the secrets, or a restart.
-    if patches.arguments_in_force(host)["_if"]:
+    if steps.arguments_in_force(host)["_if"]:
         raise ClusterError("cannot call deploy_cluster() with the condition _if", CALL_HINT)
 
 
@@ -61,14 +62,14 @@ def include_deploy() -> None:
     local.include(run.deploy_script())
     if tasks.own_script and not has_called(host):
         _leave_out_script()
-        patches.drop_operations(host)
+        steps.drop(host)
         deploy("pgha")(deploy_cluster)()
 
 
 @once
 def _leave_out_script() -> None:
     screen.tell(f"{tasks.own_script} does not call deploy_cluster(), so it is left out")
-    state.failed_hosts = {each for each in state.failed_hosts if each.name not in run.other_hosts()}
+    runs.replace_failed(each for each in state.failed_hosts if each.name not in run.other_hosts())
 
 
 @cache
@@ -81,8 +82,7 @@ def _deploy_script() -> CodeType:
 def wait_for_all() -> None:
     """Separate pgha's operations from the user's, on all hosts. See `run.barrier`."""
     connection.keep_alive()
-    steps = (each.operation_meta for ops in state.ops.values() for each in ops.values())
-    if any(step.is_complete() and step.did_change() for step in steps):
+    if steps.has_any_changed():
         reading.forget()  # it was read before those steps ran
     host.noop("all hosts are ready")
 
@@ -107,8 +107,8 @@ def begin() -> None:
     user_files.check_hosts(run.inventory_file())
     state.add_callback_handler(_Guard())
     if run.is_preview():
-        # The plan is printed after pyinfra has disconnected, also with -y.
-        state.check_for_changes |= run.task().name != "drift"
+        if run.task().name != "drift":
+            runs.detect_changes()  # the plan is printed after pyinfra has disconnected
         run.report_at_end(_check_preview)
 
 

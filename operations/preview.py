@@ -1,9 +1,10 @@
 """The end of `pgha plan`: the operations that would change a host."""
 
-from pyinfra import host, inventory, state
+from pyinfra import host, inventory
 from pyinfra.api import Host
 
 from operations import record, run
+from operations.internals import steps
 from operations.status import changes_table
 from operations.util.run_state import per_run
 from operations.util.screen import is_own_step, operation_name
@@ -17,9 +18,10 @@ def pending_operations(member: Host, only_own: bool = False) -> list[str]:
     An own step with `_if` is left out: it would seem to be due each time.
     """
     names = []
-    for identifier, data in state.ops[member].items():
-        counts = not data.global_arguments["_if"] if is_own_step(identifier) else not only_own
-        if counts and data.operation_meta.will_change:
+    for identifier in steps.of_host(member):
+        is_own = is_own_step(identifier)
+        counts = not steps.has_condition(member, identifier) if is_own else not only_own
+        if counts and steps.will_change(member, identifier):
             names.append(operation_name(identifier))
     return names
 

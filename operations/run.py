@@ -14,9 +14,9 @@ from typing import Any, NoReturn
 import click
 from pyinfra import host, inventory, state
 from pyinfra.api import Inventory
-from pyinfra.context import ctx_state
 
 from operations import operation
+from operations.internals import runs
 from operations.util import connection, inventories, manual, other_site
 from operations.util.errors import report_errors
 from operations.util.run_state import per_run
@@ -293,7 +293,7 @@ def interrupt(*_: object) -> NoReturn:
 
 def require_hosts() -> None:
     """Refuse a run without hosts: pyinfra would do nothing and exit with status 0."""
-    if not (ctx_state.isset() and state.initialised):
+    if not runs.has_inventory():
         return  # pyinfra could not load the inventory and prints the reason
     groups = {group for member in inventory for group in member.groups}
     names = [member.name for member in inventory]

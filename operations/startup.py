@@ -6,9 +6,10 @@ import click
 from pyinfra import config, inventory, state
 
 from operations import failed_hosts, packaged, run
+from operations.internals import patches
 from operations.preflight import hosts
 from operations.procedures.leaving import connections
-from operations.util import connection, patches
+from operations.util import connection
 from operations.util.errors import report_errors
 from operations.util.run_state import once
 from pgha import tasks

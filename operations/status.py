@@ -14,6 +14,7 @@ from facts.patroni import PatroniStatus, RunningVersions
 from facts.together import Request
 from operations import operation, own_steps, record, run
 from operations.findings import read_report, readiness, words
+from operations.internals import steps
 from operations.patroni import early_failover
 from operations.patroni.site import read_sites
 from operations.pgbackrest import last_backup
@@ -286,13 +287,9 @@ def changes_text() -> str:
 def _changes() -> dict[str, list[str]]:
     """Return what this run has changed, except for its own records: the hosts by operation."""
     changes: dict[str, dict[str, None]] = {}
-    for identifier in state.get_op_order():
-        done = {
-            member.name: state.ops[member][identifier].operation_meta
-            for member in inventory  # also those that failed later
-            if identifier in state.ops[member]
-        }
-        changed = [name for name, meta in done.items() if meta.is_complete() and meta.did_change()]
+    for identifier in steps.in_order():
+        results = steps.results(identifier)
+        changed = [name for name, result in results.items() if result.did_change()]
         name = operation_name(identifier)
         if changed and name != record.NAME:
             changes.setdefault(name, {}).update(dict.fromkeys(changed))

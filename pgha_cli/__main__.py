@@ -26,7 +26,7 @@ def main() -> None:
     from pgha import tasks
 
     tasks.has_own_commands = True  # before other modules write their hints
-    from operations.util import patches
+    from operations.internals import patches
 
     patches.remember_argument_types()  # the class of each fact needs them, too
     from pgha_cli.commands import pgha

@@ -18,9 +18,10 @@ from pyinfra.context import ctx_inventory
 from typing_extensions import override
 
 from operations import sessions
+from operations.internals.log import LastErrors
 from operations.util.connection import SUDO_PASSWORD
 from operations.util.errors import original
-from operations.util.failures import LastErrors, ProgramError
+from operations.util.failures import ProgramError
 from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.errors import ClusterError

@@ -15,6 +15,7 @@ from pyinfra.api.exceptions import ConnectError
 from facts.patroni import PatroniStatus
 from facts.unfinished import OpenImports, Unfinished
 from operations import preflight, run
+from operations.internals import runs, transport
 from operations.util import connection, failures, manual, screen
 from operations.util.failures import AGAIN
 from operations.util.reading import read, read_if_up
@@ -65,7 +66,7 @@ def describe(error: ClusterError | None) -> str:
 
 
 def _with_state(cause: ClusterError | None) -> str:
-    state.pool.kill()  # pyinfra may still be preparing the other hosts
+    runs.stop_hosts()
     known = {*connection.down()} if cause else set()
     cause = cause or ClusterError(f"{count(len(connection.down()), 'host')} did not answer", AGAIN)
     members, conditions = _look()
@@ -110,7 +111,7 @@ def _look() -> tuple[list[PatroniMember], list[Condition]]:
 def _work(name: str) -> Work | None:
     """Log in to a host again, and return what procedures have left there."""
     host, node = inventory.get_host(name), preflight.survey().nodes.get(name)
-    host.connected = False  # a lost connection still looks open
+    transport.forget(host)
     try:
         with gevent.Timeout(ANSWER_SECONDS, ConnectError(f"no answer in {ANSWER_SECONDS} s")):
             host.connect(show_errors=False, raise_exceptions=True)

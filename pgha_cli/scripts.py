@@ -12,13 +12,11 @@ from contextlib import redirect_stderr
 from pathlib import Path
 
 import click
-import pyinfra
-from pyinfra.api.output import set_echo, set_formatter
-from pyinfra_cli.cli import cli as pyinfra_command
-from pyinfra_cli.exceptions import UnexpectedExternalError, UnexpectedMixin
+from pyinfra import logger
 
+from operations.internals import command
+from operations.internals.log import LastErrors
 from operations.util.errors import original
-from operations.util.failures import LastErrors
 from operations.util.screen import Screen
 from pgha import tasks
 from pgha.errors import ClusterError
@@ -59,21 +57,18 @@ def run(
     ]
     start = [] if "--dry" in arguments else ["-y"]
     if verbose:
-        command = ["pyinfra", os.path.relpath(inventory), script, *start, *arguments, *given]
-        click.echo(shlex.join(command), err=True)
+        words = ["pyinfra", os.path.relpath(inventory), script, *start, *arguments, *given]
+        click.echo(shlex.join(words), err=True)
     files = _script_and_config(inventory, script, has_own_steps)
     terminal = Screen(sys.stderr, confirms)
     file = log.create(inventory, Path(script).stem)
     os.chdir(project_folder.of(inventory))
-    _set_up_pyinfra()
+    logger.addHandler(LastErrors())
     error, status = None, 0
     with redirect_stderr(file):
         try:
             # A second process would start more slowly, and show its progress only in a log.
-            pyinfra_command.main(
-                [str(inventory), *files, *start, *arguments, *given],
-                prog_name="pyinfra", standalone_mode=False, obj=terminal,
-            )  # fmt: skip
+            command.run([str(inventory), *files, *start, *arguments, *given], terminal)
         except click.ClickException as failure:
             failure.show()  # also to the log
             error, status = failure, 1
@@ -127,27 +122,16 @@ def _runs_other_files(script: Path) -> bool:
     )
 
 
-def _set_up_pyinfra() -> None:
-    """Do what pyinfra's own program does when it starts."""
-    pyinfra.is_cli = True
-    set_formatter(click.style)
-    set_echo(click.echo)
-    pyinfra.logger.addHandler(LastErrors())
-    os.environ["PYINFRA_PROGRESS"] = "off"
-
-
 def _cause(error: click.ClickException) -> ClusterError:
-    if isinstance(error, UnexpectedExternalError):
-        if isinstance(error.exception, UnexpectedExternalError):  # in a file that it includes
-            return _cause(error.exception)
-        if _is_own_mistake(error):
-            return user_files.mistake(Path(error.filename), error.exception)
-    if isinstance(error, UnexpectedMixin) and not isinstance(error.exception, ClusterError):
-        return ClusterError(f"{type(error.exception).__name__}: {error.exception}", "")
-    return original(getattr(error, "exception", error))
+    failure = command.failure_of(error)
+    if failure.script and _is_own_mistake(failure.script, failure.traceback):
+        return user_files.mistake(failure.script, failure.error)
+    if failure.is_expected or isinstance(failure.error, ClusterError):
+        return original(failure.error)
+    return ClusterError(f"{type(failure.error).__name__}: {failure.error}", "")
 
 
-def _is_own_mistake(error: UnexpectedExternalError) -> bool:
+def _is_own_mistake(script: Path, traceback: str) -> bool:
     """Return whether an exception comes from a file of the user, and not from pgha."""
-    is_ours = Path(error.filename).resolve().parent in (PROJECT, PROJECT / "day2")
-    return not is_ours and str(PROJECT / "operations") not in error.get_traceback()
+    is_ours = script.resolve().parent in (PROJECT, PROJECT / "day2")
+    return not is_ours and str(PROJECT / "operations") not in traceback

@@ -1,6 +1,8 @@
 """Guards of the structure that CONTRIBUTING.md describes."""
 
 import ast
+import inspect
+import re
 import subprocess
 import sys
 import tomllib
@@ -9,11 +11,16 @@ from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
+from pyinfra.api import Host, Inventory, State
+from pyinfra.api.state import StateOperationHostData
 
 from tests.support.clusters import ROOT
 
 # Each floor may import from itself and from the floors below it.
-FLOORS = ("agents", "pgha", "facts", "chaos", "operations", "scripts")
+FLOORS = ("agents", "pgha", "facts", "chaos", "operations", "scripts", "pyinfra_pgha", "pgha_cli")
+SCRIPTS = ("config", "day2", "deploy", "inventory", "verify")
+# The wheel has the other folders inside of pgha_cli, so only that package knows where they are.
+UPWARDS = {"pyinfra_pgha": ["pgha_cli", "pgha_cli.PROJECT"]}
 # These know the components, which must not know them: their packages would import each other.
 ABOVE_COMPONENTS = (
     "operations.checks", "operations.preflight", "operations.procedures", "operations.sessions",
@@ -44,6 +51,7 @@ def imports(path: Path) -> Iterator[str]:
 def floor(name: str) -> int | None:
     """Return the floor of a module, or None for a module of another project."""
     top = name.partition(".")[0]
+    top = "scripts" if top in SCRIPTS else top
     return FLOORS.index(top) if top in FLOORS else None
 
 
@@ -51,10 +59,12 @@ def floor(name: str) -> int | None:
 def test_imports_go_down_only(path: Path) -> None:
     module = ".".join(path.with_suffix("").parts)
     own = floor(module)
+    assert own is not None, "give it a floor"
     for name in imports(path):
-        assert (floor(name) or 0) <= (len(FLOORS) if own is None else own), name
+        assert name.partition(".")[0] not in ("tests", "inventories", "group_data"), name
+        assert (floor(name) or 0) <= own or name in UPWARDS.get(path.parts[0], []), name
         if own == FLOORS.index("pgha"):
-            assert not name.startswith("pyinfra"), "pgha/ is plain Python"
+            assert not name.startswith(("pyinfra", "paramiko")), "pgha/ is plain Python"
         if own == FLOORS.index("operations") and not module.startswith(ABOVE_COMPONENTS):
             assert not name.startswith(ABOVE_COMPONENTS), name
 
@@ -67,6 +77,58 @@ def test_an_agent_imports_only_what_its_host_has(path: Path) -> None:
             assert {alias.name.partition(".")[0] for alias in node.names} <= known
         elif isinstance(node, ast.ImportFrom) and node.level != 1:
             assert (node.module or "").partition(".")[0] in ({"common"} if node.level else known)
+
+
+def attributes_of_pyinfra() -> set[str]:
+    """Return the names of the data in the objects of a run, from the installed pyinfra."""
+    names = set()
+    for kind in (State, StateOperationHostData, Host, Inventory):
+        names |= {*inspect.get_annotations(kind)}
+        names |= {*re.findall(r"self\.(\w+)(?::.*)? = ", inspect.getsource(kind))}
+    return names
+
+
+def uses_of_internals(path: Path) -> Iterator[str]:
+    for name in imports(path):
+        is_private = name.startswith("pyinfra.") and "._" in name
+        if is_private or name.startswith(("paramiko", "pyinfra_cli", "pyinfra.connectors")):
+            yield name
+    for node in ast.walk(ast.parse((ROOT / path).read_text())):
+        if isinstance(node, ast.Call) and PATCH.match(ast.unparse(node)):
+            yield ast.unparse(node)
+        if isinstance(node, ast.Attribute) and node.attr in ATTRIBUTES:
+            owner = ast.unparse(node.value)
+            # Other objects also have short names, such as `results`.
+            is_of_pyinfra = "_" in node.attr or node.attr == "connector" or owner in OBJECTS
+            is_public = node.attr in READABLE and isinstance(node.ctx, ast.Load)
+            if is_of_pyinfra and not is_public and owner != "run":
+                yield ast.unparse(node)
+
+
+OBJECTS = ("state", "host", "inventory")
+PATCH = re.compile(r"(vars|setattr)\((ctx_|state\b|inventory\b|sys.modules..pyinfra)")
+ATTRIBUTES = attributes_of_pyinfra()
+# What the rest of the code may read. Public methods are allowed, too.
+READABLE = {
+    *("activated_hosts", "config", "cwd", "failed_hosts", "inventory", "is_executing"),
+    *("connected", "data", "groups", "hosts", "name", "state", "group_data", "host_data"),
+}
+EXCEPTIONS = {
+    "facts/__init__.py": ["pyinfra.api.facts._MISSING_COMMAND_MARKER"],  # it is on a lower floor
+    "pgha_cli/__main__.py": ["pyinfra_cli"],  # gevent has to patch Python before any other import
+}
+
+
+def test_one_package_knows_the_internals_of_pyinfra_and_paramiko() -> None:
+    users = [path for path in FILES if path.parts[0] not in ("agents", "pgha", "chaos")]
+    found = {str(path): [*uses_of_internals(path)] for path in users}
+    assert "host.op_hash_order" in found["operations/internals/steps.py"]
+    elsewhere = {
+        name: uses
+        for name, uses in found.items()
+        if uses and not name.startswith("operations/internals/")
+    }
+    assert elsewhere == EXCEPTIONS
 
 
 def files_below(folder: str) -> list[Path]:

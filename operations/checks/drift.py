@@ -12,6 +12,7 @@ from pyinfra import host, inventory
 
 from facts.postgresql import FileParameters
 from operations import preview, run
+from operations.internals import steps
 from operations.patroni import failover_slots
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
@@ -42,7 +43,7 @@ def collect(node: Node | None) -> None:
     """
     differences = preview.pending_operations(host)
     # A drift check only compares, so no operation may run.
-    host.op_hash_order.clear()
+    steps.skip(host)
     if node and node.is_postgres and (parameters := read(FileParameters, **node.server)):
         _parameters[node.name] = comparable(node, parameters)
     _differences[host.name] = [*dict.fromkeys(differences)]

@@ -13,8 +13,9 @@ from pyinfra.context import ctx_host
 
 from facts.host import HostIdentity
 from operations import run
+from operations.internals import patches, runs
 from operations.secrets import secrets_source
-from operations.util import connection, hanging, inventories, patches
+from operations.util import connection, hanging, inventories
 from operations.util.errors import report_errors
 from operations.util.reading import read
 from operations.util.screen import tell
@@ -38,7 +39,7 @@ def choose() -> None:
     selected = inventories.members_first(filter(state.is_host_in_limit, inventory))
     if not task.uses:  # pyinfra runs a script only for a host
         patches.never_connect(selected[0])
-        state.limit_hosts = selected[:1]
+        runs.limit_to(selected[:1])
         return
     known = {each.name: each for each in run.cluster().hosts}
     # A removal has chosen its hosts already, among them those that the cluster no longer has.
@@ -64,7 +65,7 @@ def choose() -> None:
     # In a partial task, hosts that are down stay in the run, and pyinfra marks them as failed.
     # So it does with the other hosts, whose steps are then missing.
     staying = members if task.is_partial else [each for each in used if each.connected]
-    state.limit_hosts = [*staying, *others]
+    runs.limit_to([*staying, *others])
     if task.name not in ("status", "check"):
         for name, reason in down.items():
             tell(f"{name} is down, so this continues without it: {reason}")

@@ -19,6 +19,7 @@ from typing_extensions import override
 
 from facts.lock import FILE, TAKEN, LockHolder
 from operations import run
+from operations.internals import steps
 from operations.util import connection
 from operations.util.errors import report_errors
 from operations.util.reading import read
@@ -83,7 +84,8 @@ class _AfterOwnReconnect(BaseStateCallback):
 
     @override
     def host_connect(self, state: Any, host: Any) -> None:  # type: ignore[override]
-        if host.executing_op_hash and is_own_step(host.executing_op_hash):
+        identifier = steps.running(host)
+        if identifier and is_own_step(identifier):
             self.lost.add(host.name)
 
     @override

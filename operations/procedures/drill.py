@@ -10,7 +10,6 @@ from contextlib import nullcontext
 from pathlib import Path
 from random import SystemRandom
 
-from paramiko import SSHException
 from pyinfra import host, inventory, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import PyinfraError
@@ -20,6 +19,7 @@ from chaos.catalogue import FAULTS
 from chaos.fault import Fault
 from chaos.target import PowerAction, Target, TargetError
 from operations import operation, run
+from operations.internals import transport
 from operations.patroni import next_start
 from operations.tls import company
 from operations.util.errors import report_errors
@@ -56,7 +56,7 @@ class PyinfraControl:
             succeeded, output = inventory.get_host(host).run_shell_command(
                 line, _sudo=True, _timeout=COMMAND_SECONDS, _shell_executable=facts.MARKING_SHELL
             )
-        except (PyinfraError, OSError, SSHException) as error:
+        except (PyinfraError, *transport.ERRORS) as error:
             raise TargetError(f"{host}: {error}") from None
         if not succeeded:
             raise TargetError(f"{host}: {' / '.join(output.stderr_lines[-3:])}")

@@ -14,16 +14,16 @@ from typing import Any, NoReturn, TypeAlias
 import click
 import gevent
 from pyinfra import inventory, logger
-from pyinfra.api import Config, State
 from pyinfra.api.connect import connect_all, disconnect_all
-from pyinfra.context import ctx_config, ctx_host, ctx_inventory, ctx_state
+from pyinfra.context import ctx_host, ctx_state
 
 from facts import MARK, own_output
 from operations import preflight, run
+from operations.internals import runs, transport
+from operations.internals.patches import ASKPASS
 from operations.preflight import hosts
 from operations.util import connection, ssh
 from operations.util.failures import AGAIN, ProgramError
-from operations.util.patches import ASKPASS
 from operations.util.screen import Screen, begin
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -45,20 +45,14 @@ _without_sudo: set[str] = set()
 
 def enter(path: Path, task: str, confirms: bool) -> Cluster:
     """Return the cluster of an inventory, if a task may begin."""
-    # This import replaces Python's threads, which only a run of pyinfra expects.
-    from pyinfra_cli.inventory import make_inventory_from_files
-
     os.environ["PYINFRA_PROGRESS"] = "off"
-    state, config, screen = State(), Config(), Screen(sys.stderr, confirms)
-    state.cwd = str(project_folder.of(path))
-    ctx_state.set(state)
-    ctx_config.set(config)
-    connection.configure(config)
+    screen = Screen(sys.stderr, confirms)
+    connection.configure(runs.create(project_folder.of(path)))
     # `pgha` reports an interruption itself, so gevent must print no traceback.
     gevent.get_hub().NOT_ERROR += (KeyboardInterrupt,)
     run.start({"inventory": str(path), "task": task})
-    ctx_inventory.set(make_inventory_from_files(str(path), cwd=state.cwd))
-    state.init(ctx_inventory.get(), config)
+    runs.load(path)
+    state = ctx_state.get()
     state.add_callback_handler(screen)
     if run.task().runs_in != ANY:  # otherwise, the entrance would have nothing to read
         click.get_current_context().call_on_close(partial(disconnect_all, state))
@@ -218,9 +212,8 @@ def _sudo(words: Sequence[str], user: str, sudo: str = "exec sudo") -> str:
 def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
     """Return the command that logs in as pyinfra does, with the data of the inventory."""
     host = inventory.get_host(name)
-    kind = type(host.connector).__name__
-    if kind == "LocalConnector":
+    if transport.is_local(host):
         return ["sh", "-c", command]
-    if kind != "SSHConnector":
+    if not transport.is_ssh(host):
         raise ClusterError(f"{name} is not reached over SSH", "Log in to it yourself.")
     return ssh.command(host, command, has_terminal)

@@ -15,7 +15,7 @@ from pyinfra.api import Host
 from pyinfra.context import ctx_config
 
 import facts
-from operations.util import patches
+from operations.internals import steps
 from operations.util.run_state import per_run
 
 AS_ROOT: dict[str, Any] = {
@@ -61,7 +61,7 @@ def of_pgha(host: Host) -> Iterator[dict[str, Any]]:
         return
     before = ctx_config.get()
     config = before or state.config
-    own = patches.arguments_in_force(host)
+    own = steps.arguments_in_force(host)
     variables = {name: os.environ[name] for name in config.INHERIT_ENV if name in os.environ}
     variables |= config.ENV | (own.get("_env") or host.data.get("_env") or {})
     proxies = {name: value for name, value in variables.items() if name.lower().endswith("_proxy")}

@@ -14,7 +14,8 @@ from pyinfra import host, inventory, state
 from pyinfra.api import Host
 
 import facts
-from operations.util import arguments, masking, patches, screen, ssh_master
+from operations.internals import PYINFRA_VERSIONS, patches, steps, transport
+from operations.util import arguments, masking, screen, ssh_master
 from operations.util.run_state import per_run
 from pgha import tasks
 from pgha.errors import ClusterError
@@ -34,8 +35,7 @@ HANGING_HINT = 'See "A member hangs" in docs/failover.md.'
 
 
 def configure(config: Any) -> None:
-    # Some of what we use is not pyinfra's public API, so test a newer release before allowing it.
-    config.REQUIRE_PYINFRA_VERSION = ">=3.10,<3.11"
+    config.REQUIRE_PYINFRA_VERSION = PYINFRA_VERSIONS
     if not tasks.own_script:  # its configuration is for its own steps
         config.SUDO, config.SHELL = True, facts.SHELL
         # Stop at the first failure: continuing with the other members could lose the quorum.
@@ -115,8 +115,8 @@ def on_reconnect(action: Callable[[], bool]) -> None:
 
 def keep_alive() -> None:
     """Keep a connection of paramiko from being idle. ssh does that by itself."""
-    if transport := _transport():
-        transport.set_keepalive(ssh_master.KEEPALIVE_SECONDS)
+    if current := transport.of(host):
+        current.set_keepalive(ssh_master.KEEPALIVE_SECONDS)
 
 
 def read(function: Callable[[], T], default: T) -> T:
@@ -126,31 +126,19 @@ def read(function: Callable[[], T], default: T) -> T:
     """
     was_lost = not _is_connected()
     if was_lost:
-        host.connected = False
+        transport.forget(host)
         host.connect("the connection was lost", show_errors=False)
         if not host.connected:
             return default
         keep_alive()
-    in_force: Any = host.current_op_global_arguments or {}
-    before = in_force.get("_ignore_errors", False)
-    in_force["_ignore_errors"] = True
-    try:
-        with Timeout(ANSWER_SECONDS, False):
-            if not was_lost or all(action() for action in _after_reconnect):
-                return function()
-    finally:
-        in_force["_ignore_errors"] = before
-    if transport := _transport():  # no answer, or an action has failed
-        transport.close()
+    with steps.ignoring_errors(host), Timeout(ANSWER_SECONDS, False):
+        if not was_lost or all(action() for action in _after_reconnect):
+            return function()
+    if current := transport.of(host):  # no answer, or an action has failed
+        current.close()
     return default
 
 
 def _is_connected() -> bool:
-    transport = _transport()
-    return bool(host.connected and (transport is None or transport.is_active()))
-
-
-def _transport() -> Any:
-    """Return the SSH transport of this host, or None if it does not use SSH."""
-    client = getattr(host.connector, "client", None)
-    return client and client.get_transport()
+    current = transport.of(host)
+    return bool(host.connected and (current is None or current.is_active()))

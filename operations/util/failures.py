@@ -1,20 +1,18 @@
 """Why a run has failed, in the words of the program that has failed."""
 
-import logging
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
-import click
 from pyinfra import logger, state
 from pyinfra.api.operation import OperationMeta
-from typing_extensions import override
 
-from facts import MARK
 from facts.services import LastError, RecentLog
 from operations import run
+from operations.internals import steps
+from operations.internals.log import last_errors
 from operations.util.reading import read_if_up
 from operations.util.run_state import per_run
-from operations.util.screen import hosts_of, operation_name
+from operations.util.screen import operation_name
 from pgha.errors import ClusterError
 from pgha.systems.logs import excerpt, of_start
 from pgha.text import listed, printable
@@ -24,12 +22,9 @@ MOST_LINES = 5  # of a program's output, in an error
 # PostgreSQL logs these shortly before a fatal error that says only which step has failed.
 REASON = re.compile(r"\bLOG: +(could not|invalid (?!record|magic)|unrecognized|syntax error).*")
 PROGRESS = re.compile(r" *[\d-]+ [\d:.]+ P\d+ +(INFO|DETAIL): ")  # of pgBackRest
-# What pyinfra and each fact print around the output of a command.
-FRAME = re.compile(rf"Error( \(ignored\))?: (executed|could not load fact)|{MARK}$")
 
 postponed = per_run(list[ClusterError])
 """The errors after which this run has continued."""
-_last_errors: dict[str, list[str]] = {}
 
 
 class ProgramError(ClusterError):
@@ -47,21 +42,6 @@ class ProgramError(ClusterError):
         for line in output:  # the message has only some of them
             logger.info("%s", line)
         super().__init__(problem, hint, main_lines(output), hosts)
-
-
-class LastErrors(logging.Handler):
-    """Keeps the errors that pyinfra has logged last for each host. A failed read has no others."""
-
-    @override
-    def emit(self, record: logging.LogRecord) -> None:
-        line = re.match(r"\[(\S+)\] +(.*)", click.unstyle(record.getMessage()))
-        if not line:
-            return
-        name, text = line.groups()
-        if record.levelno < logging.WARNING:
-            _last_errors.pop(name, None)
-        elif not FRAME.match(text):
-            _last_errors.setdefault(name, []).append(text)
 
 
 def without_progress(output: Iterable[str]) -> list[str]:
@@ -90,7 +70,7 @@ def explained(error: ClusterError | None) -> ClusterError | None:
         if not meta.did_succeed()
     }
     if error and error.hint and not failed:
-        output = [line for name in error.hosts for line in _last_errors.get(name, [])]
+        output = [line for name in error.hosts for line in last_errors.get(name, [])]
         if output and not error.details:
             return ProgramError(error.problem, output, error.hint, hosts=error.hosts)
         return error
@@ -104,17 +84,15 @@ def explained(error: ClusterError | None) -> ClusterError | None:
     problem, output = failed[name]
     if others:
         problem += f" (also failed: {listed(others)})"
-    output = _with_journal(name, output or _last_errors.get(name, []))
+    output = _with_journal(name, output or last_errors.get(name, []))
     return ProgramError(problem, output, AGAIN, hosts=[name])
 
 
 def _completed() -> Iterator[tuple[str, str, OperationMeta]]:
     """Yield the host, the title and the result of each operation that has ended."""
-    for identifier in state.get_op_order():
-        for member in hosts_of(identifier):
-            meta = state.ops[member][identifier].operation_meta
-            if meta.is_complete():
-                yield member.name, operation_name(identifier), meta
+    for identifier in steps.in_order():
+        for name, result in steps.results(identifier).items():
+            yield name, operation_name(identifier), result
 
 
 def of_requests() -> list[str]:

@@ -4,15 +4,14 @@ A command has no time limit of its own: it may copy terabytes. So a second one o
 """
 
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from typing import Any, TypeVar
 
 import gevent
-from paramiko import SSHException
 from pyinfra.api import Host
 
 from facts.host import READ_HANGS, hangs_in
 from facts.processes import READ_PROCESSES, Blocked, blocked_in
+from operations.internals import transport
 from operations.util.connection import HANGING_HINT
 from operations.util.screen import tell
 
@@ -25,24 +24,24 @@ BLOCKED_SECONDS = 120
 
 def watched(host: Host, command: Callable[[], T]) -> T:
     """Run a command. If its host hangs, the connection is closed, and so the command fails."""
-    watcher = gevent.spawn_later(LOOK_SECONDS, _watch, host.name, host.connector)
+    watcher = gevent.spawn_later(LOOK_SECONDS, _watch, host)
     try:
         return command()
     finally:
         watcher.kill(block=False)
 
 
-def _watch(name: str, connector: Any) -> None:
-    client = connector.client
-    reason = next(filter(None, _reasons(name, client)))
-    tell(f"stopped waiting for {name}: {reason}\n    HINT: {HANGING_HINT}")
-    client.get_transport().close()
+def _watch(host: Host) -> None:
+    connection: Any = transport.of(host)
+    reason = next(filter(None, _reasons(host.name, connection)))
+    tell(f"stopped waiting for {host.name}: {reason}\n    HINT: {HANGING_HINT}")
+    connection.close()
 
 
-def _reasons(name: str, client: Any) -> Iterator[str]:
+def _reasons(name: str, connection: Any) -> Iterator[str]:
     """Yield for each look at a host why its command has to end, or ""."""
     reports, seen = 0, dict[Blocked, int]()
-    while (output := _look(client)) is not None:
+    while (output := _look(connection)) is not None:
         cause = hangs_in(output).get(name, "")
         reports = reports + 1 if cause else 0
         yield cause if reports >= LOOKS else ""
@@ -54,11 +53,9 @@ def _reasons(name: str, client: Any) -> Iterator[str]:
     yield f"it has not answered for {ANSWER_SECONDS} s"
 
 
-def _look(client: Any) -> str | None:
+def _look(connection: Any) -> str | None:
     """Return a host's reports of hangs and its processes, or None if it does not answer."""
     with gevent.Timeout(ANSWER_SECONDS, False):
-        with suppress(SSHException, OSError, EOFError):  # the command notices a lost connection
-            _, output, _ = client.exec_command(f"{READ_HANGS}; {READ_PROCESSES}")
-            return str(output.read().decode(errors="replace"))
-        return ""
+        # The watched command notices a lost connection.
+        return transport.output_of(connection, f"{READ_HANGS}; {READ_PROCESSES}")
     return None

@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 import click
 
-from operations.util import patches
+from operations.internals import patches
 from operations.util.screen import terminal
 
 MASK = "*MASKED*"

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from pyinfra.api.exceptions import PyinfraError
 
+from operations.internals import runs
 from operations.util import inventories
 from operations.util.errors import original
 from pgha import secrets, sites
@@ -72,14 +73,11 @@ def resolved(directory: Path, given: str) -> Path:
 
 @cache
 def _read(directory: Path) -> Folder:
-    # This import replaces Python's threads, which only a run of pyinfra expects.
-    from pyinfra_cli.inventory import make_inventory_from_files
-
     file = directory / "inventory.py"
     if not file.is_file():
         raise ClusterError(f"there is no {file}", "Name the folder of the other site.")
     user_files.check(file)
-    inventory = make_inventory_from_files(str(file), cwd=str(project_folder.of(file)))
+    inventory = runs.read_inventory(file, project_folder.of(file))
     cluster = inventories.cluster_of(inventory)
     data = inventory.get_host(cluster.hosts[0].name).data.dict()
     source = store.source({}, data, directory)

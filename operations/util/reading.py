@@ -17,6 +17,7 @@ from pyinfra.api import FactBase
 from pyinfra.api.exceptions import ConnectError
 
 from facts.together import Request, Together
+from operations.internals import steps
 from operations.util import connection
 from operations.util.arguments import of_pgha
 from operations.util.run_state import per_run
@@ -89,7 +90,7 @@ def _read(source: Any, fact: type[FactBase[T]], fresh: bool, arguments: dict[str
 def get_fact(source: Any, fact: type[FactBase[T]], **arguments: Any) -> T:
     """Read a host without the cache. It may be in one of the user's own steps."""
     with of_pgha(source) as fixed:
-        if fixed and source.in_op:  # a wait lets its reads fail
+        if fixed and steps.is_inside(source):  # a wait lets its reads fail
             del fixed["_ignore_errors"]
         result: T = source.get_fact(fact, **fixed | arguments)
     return result

@@ -5,7 +5,8 @@ from functools import wraps
 from typing import ParamSpec, TypeVar
 
 from gevent.lock import BoundedSemaphore
-from pyinfra.context import ctx_state
+
+from operations.internals import runs
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -15,8 +16,7 @@ def per_run(create: Callable[[], T]) -> Callable[[], T]:
     """Return a function that returns the same object during a run: what `create` returned first."""
 
     def get() -> T:
-        # pyinfra creates one state for each run.
-        values = vars(ctx_state.get()).setdefault("pgha", {})
+        values = runs.own_values()
         if get not in values:
             values[get] = create()
         value: T = values[get]

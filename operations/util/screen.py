@@ -19,6 +19,7 @@ from pyinfra import host, state
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
+from operations.internals import steps
 from operations.util import manual
 from pgha import tasks
 from pgha.errors import ClusterError
@@ -189,13 +190,13 @@ def terminal() -> TextIO:
 
 def operation_name(identifier: str) -> str:
     """Return the name of an operation, also if it belongs to a script that includes deploy.py."""
-    names = sorted(state.get_op_meta(identifier).names)
+    names = steps.names(identifier)
     return ", ".join(re.split(r"deploy\.py \| |pgha \| ", name)[-1] for name in names)
 
 
 def is_own_step(identifier: str) -> bool:
     """Return whether an operation belongs to the user's own script, and not to pgha."""
-    names = state.get_op_meta(identifier).names
+    names = steps.names(identifier)
     return bool(tasks.own_script) and not any(PACKAGED in name for name in names)
 
 
@@ -254,9 +255,4 @@ def warn(text: str) -> None:
 
 def _changes(identifier: str) -> int:
     """Return on how many hosts an operation has changed something."""
-    done = (state.ops[member][identifier].operation_meta for member in hosts_of(identifier))
-    return sum(meta.is_complete() and meta.did_change() for meta in done)
-
-
-def hosts_of(identifier: str) -> list[Any]:
-    return [member for member in state.inventory if identifier in state.ops[member]]
+    return sum(result.did_change() for result in steps.results(identifier).values())

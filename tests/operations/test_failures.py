@@ -8,6 +8,7 @@ from pyinfra.api import Config, Inventory, State
 from pyinfra.api.exceptions import DeployError
 from pyinfra.context import ctx_inventory, ctx_state
 
+from operations.internals.log import LastErrors
 from operations.util import failures
 from operations.util.errors import original, report_errors
 from pgha.errors import ClusterError
@@ -20,7 +21,7 @@ def failed_reads() -> Iterator[None]:
     def log(level: int) -> None:
         for each in hosts:
             text = f"[{each.name}] sudo has failed on {each.name}"
-            failures.LastErrors().emit(logging.makeLogRecord({"msg": text, "levelno": level}))
+            LastErrors().emit(logging.makeLogRecord({"msg": text, "levelno": level}))
 
     with ctx_state.use(State(hosts, Config())), ctx_inventory.use(hosts):
         log(logging.ERROR)

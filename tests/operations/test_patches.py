@@ -15,7 +15,7 @@ from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.util import CommandOutput
 from pyinfra.context import ctx_inventory, ctx_state
 
-from operations.util import patches
+from operations.internals import patches, runs
 
 
 @pytest.fixture
@@ -116,7 +116,7 @@ def test_the_settings_of_groups_are_merged_once(state: State) -> None:
 
 
 def test_an_added_host_has_the_login_of_its_model(state: State) -> None:
-    patches.add_host("db2", "192.0.2.2", state.inventory.get_host("db1"))
+    runs.add_host("db2", "192.0.2.2", state.inventory.get_host("db1"))
     added = state.inventory.get_host("db2")
     assert (added.data.ssh_user, added.data.ssh_hostname) == ("admin", "192.0.2.2")
     assert state.ops[added] == {}

@@ -2,13 +2,13 @@
 
 from dataclasses import replace
 
-from pyinfra import inventory, state
+from pyinfra import inventory
 from pyinfra.api import Host as Connection
 
 from facts.membership import ConfiguredHosts
 from operations import run
+from operations.internals import runs
 from operations.preflight import membership
-from operations.util import patches
 from operations.util.errors import report_errors
 from operations.util.reading import read_if_up
 from operations.util.run_state import per_run
@@ -26,7 +26,7 @@ leaving = per_run(list[Host])
 @report_errors()
 def choose() -> None:
     """Choose the hosts of this run, before pyinfra connects."""
-    if state.limit_hosts is not None:
+    if runs.is_limited():
         raise ClusterError(
             "cannot remove a host in a run with --limit or --exclude",
             "Leave these options out: all other hosts have to forget it.",
@@ -34,8 +34,8 @@ def choose() -> None:
     leaving().extend(_find())
     model = inventory.get_host(run.cluster().hosts[0].name)
     for absent in (each for each in leaving() if each.name not in inventory.hosts):
-        patches.add_host(absent.name, absent.address, model)
-    state.limit_hosts = [each for each in inventory if _takes_part(each)]
+        runs.add_host(absent.name, absent.address, model)
+    runs.limit_to(filter(_takes_part, inventory))
 
 
 def _find() -> list[Host]:

@@ -1,7 +1,6 @@
-"""Everything that reaches into pyinfra's internals. tests/operations/test_patches.py tests each."""
+"""What replaces functions of pyinfra. tests/operations/test_patches.py tests each."""
 
 import socket
-import struct
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -12,13 +11,10 @@ from types import FrameType
 from typing import IO, Any, get_type_hints
 
 from gevent.hub import Hub
-from gevent.lock import RLock
-from paramiko import Message, SSHClient, Transport
-from paramiko.common import MSG_CHANNEL_OPEN_FAILURE, MSG_CHANNEL_OPEN_SUCCESS
-from pyinfra import inventory, state
+from paramiko import SSHClient
+from pyinfra import state
 from pyinfra.api import Host, QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError, PyinfraError
-from pyinfra.api.state import StateHostMeta, StateHostResults
 from pyinfra.connectors import ssh
 from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.util import (
@@ -28,6 +24,7 @@ from pyinfra.connectors.util import (
 )
 from pyinfra.context import ctx_inventory, ctx_state
 
+from operations.internals.transport import ThroughSsh
 from pgha.errors import ClusterError
 
 # The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
@@ -52,10 +49,6 @@ INSIDE_SUDO = {
     "_use_su_login",
     "_preserve_su_env",
 }
-# From OpenSSH's PROTOCOL.mux: after these requests, a master passes on the messages of channels.
-MUX_HELLO = struct.pack(">II", 0x00000001, 4)
-MUX_PROXY = struct.pack(">II", 0x1000000F, 0)
-NO_PADDING = b"\0"
 
 
 def after_inventory(action: Callable[[], object]) -> None:
@@ -109,7 +102,7 @@ def log_in_with_ssh(start: Callable[[Host], tuple[socket.socket, IO[bytes]] | No
     def connect(self: Any) -> None:
         if master := start(self.host):
             self.client = SSHClient()
-            self.client._transport = _ThroughSsh(*master)
+            self.client._transport = ThroughSsh(*master)
             if self.data["ssh_forward_agent"]:  # sshd keeps it for all later commands
                 self.client._transport.open_session().request_forward_agent(None)
         else:
@@ -118,51 +111,6 @@ def log_in_with_ssh(start: Callable[[Host], tuple[socket.socket, IO[bytes]] | No
             log_in_with_paramiko(self)
 
     SSHConnector._connect = connect  # type: ignore[method-assign]
-
-
-class _ThroughSsh(Transport):
-    """paramiko's channels on the socket of ssh's master, which encrypts their messages."""
-
-    def __init__(self, control: socket.socket, lifeline: IO[bytes]) -> None:
-        super().__init__(control)
-        self.lifeline = lifeline
-        self.writing = RLock()
-        self.active = True
-        self.start()
-        for request in (MUX_HELLO, MUX_PROXY):
-            self._write(request)
-
-    def _write(self, packet: bytes) -> None:
-        with self.writing:
-            self.packetizer.write_all(len(packet).to_bytes(4) + packet)
-
-    def _read(self) -> bytes:
-        size = int.from_bytes(self.packetizer.read_all(4))
-        return self.packetizer.read_all(size)
-
-    def _send_message(self, message: Message) -> None:
-        if self.active:
-            self._write(NO_PADDING + message.asbytes())
-
-    _send_user_message = _send_message
-
-    def run(self: Any) -> None:
-        try:
-            for _ in (MUX_HELLO, MUX_PROXY):
-                self._read()
-            while packet := self._read().removeprefix(NO_PADDING):
-                kind, message = packet[0], Message(packet[1:])
-                if kind == MSG_CHANNEL_OPEN_SUCCESS:
-                    self._parse_channel_open_success(message)
-                elif kind == MSG_CHANNEL_OPEN_FAILURE:
-                    self._parse_channel_open_failure(message)
-                elif channel := self._channels.get(message.get_int()):
-                    self._channel_handler_table[kind](channel, message)
-        except (EOFError, OSError):
-            pass  # the commands report it
-        finally:
-            self.close()
-            self.lifeline.close()
 
 
 def remember_argument_types() -> None:
@@ -193,16 +141,6 @@ def remember_group_data() -> None:
     hosts = ctx_inventory.get()
     merged = cache(hosts.get_groups_data)
     vars(hosts)["get_groups_data"] = lambda groups: merged(tuple(groups))
-
-
-def add_host(name: str, address: str, model: Host) -> None:
-    """Add a host that the inventory lacks, with the login of another one."""
-    inventory.host_data[name] = model.data.dict() | {"address": address, "ssh_hostname": address}
-    added = inventory.hosts[name] = Host(name, model.inventory, [], SSHConnector)
-    # What pyinfra has done for the other hosts.
-    state.ops[added], state.meta[added] = {}, StateHostMeta()
-    state.results[added] = StateHostResults()
-    added.init(model.state)
 
 
 def never_connect(host: Host, reason: str = "") -> None:
@@ -285,21 +223,3 @@ def mask_debug_file(mask: Callable[[str], str]) -> None:
 
     describe = UnexpectedMixin.get_exception
     UnexpectedMixin.get_exception = lambda self: mask(describe(self))
-
-
-# --- pyinfra's data, without a patch ----------------------------------------------------------
-
-
-def arguments_in_force(host: Host) -> dict[str, Any]:
-    """Return the global arguments of the deploy that a host is in."""
-    return dict(host.current_deploy_kwargs or {})
-
-
-def last_operation(host: Host) -> str:
-    """Return the identifier of the last operation that a script has added for a host."""
-    return host.op_hash_order[-1]
-
-
-def drop_operations(host: Host) -> None:
-    host.op_hash_order.clear()
-    state.ops[host].clear()
