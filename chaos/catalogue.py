@@ -49,8 +49,8 @@ from chaos.steps import (
     wait_for_early_failover,
 )
 from chaos.target import Target, wait_until
+from pgha.diagnosis.why.causes import Cause
 from pgha.metrics import PORTS
-from pgha.procedures.why.causes import Cause
 
 # --- what happens -----------------------------------------------------------------------------
 

@@ -7,7 +7,7 @@ from typing import Literal
 
 from chaos.steps import Step, do_nothing
 from chaos.target import Target
-from pgha.procedures.why.causes import Cause
+from pgha.diagnosis.why.causes import Cause
 
 Chooser = Callable[[Target, Random], list[str]]
 Expectation = Literal["writes resume", "no write fails", "a twin takes over", "writes stop"]

@@ -18,7 +18,7 @@ from chaos.steps import (
     shell,
     stop,
 )
-from pgha.procedures.why.causes import Cause
+from pgha.diagnosis.why.causes import Cause
 
 # Longer than it takes to notice a frozen service, and to replace a primary that hangs.
 NOTICED, REPLACED = 12.0, 25.0

@@ -5,7 +5,7 @@ from operations.checks.result import NOTHING, CheckResult
 from operations.findings import readiness
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
-from pgha.procedures.readiness import Verdict
+from pgha.diagnosis.readiness import Verdict
 from pgha.secrets import Secrets
 
 

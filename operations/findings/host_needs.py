@@ -8,7 +8,7 @@ from agents.findings.model import TAKE_OVER, Unmet
 from facts.host_needs import UNKNOWN, HostLacks, Lack
 from operations.util.reading import read_if_up
 from pgha.cluster import Node
-from pgha.procedures.readiness import UNTESTED
+from pgha.diagnosis.readiness import UNTESTED
 from pgha.safety import PatroniMember, promotable
 
 PACKAGE = "Add its package to postgresql_packages, and deploy."

@@ -17,10 +17,10 @@ from operations.util.reading import read_if_up
 from operations.util.screen import tell
 from operations.util.wait import within
 from pgha.cluster import Node
+from pgha.diagnosis import readiness
+from pgha.diagnosis.readiness import NOT_RUN
 from pgha.errors import ClusterError
 from pgha.hosts import Host
-from pgha.procedures import readiness
-from pgha.procedures.readiness import NOT_RUN
 from pgha.safety import PatroniMember
 from pgha.tls import PATRONI_CURL, ServiceIdentity
 

@@ -16,10 +16,10 @@ from operations.util.files import File
 from pgha import alert_rules, dashboards
 from pgha.cluster import Cluster, Node
 from pgha.dashboards import DASHBOARDS
+from pgha.diagnosis import readiness_queries
 from pgha.errors import ClusterError
 from pgha.inventory import slot_name
 from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
-from pgha.procedures import readiness_queries
 from pgha.tls import CA_FILE, ServiceIdentity
 
 CONFIG, RULES = "/etc/prometheus/prometheus.yml", "/etc/prometheus/pgha-alerts.yml"

@@ -14,9 +14,9 @@ import gevent
 
 from operations import sessions
 from pgha.cluster import Cluster
-from pgha.procedures.why import events, promotions
-from pgha.procedures.why.events import FOLLOWS, HOLDS_LOCK, Event, Kind
-from pgha.procedures.why.promotions import Promotion
+from pgha.diagnosis.why import events, promotions
+from pgha.diagnosis.why.events import FOLLOWS, HOLDS_LOCK, Event, Kind
+from pgha.diagnosis.why.promotions import Promotion
 from pgha.tls import PATRONI_CURL
 
 # How long a login may take (more if the fastest one was slow), how long a read of a journal may

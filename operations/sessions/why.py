@@ -12,11 +12,11 @@ from operations.sessions.journals import Journals
 from operations.util import manual
 from operations.util.failures import ProgramError
 from pgha.cluster import Cluster
+from pgha.diagnosis.why.events import Event, Kind
+from pgha.diagnosis.why.incident import Incident
+from pgha.diagnosis.why.promotions import Promotion
+from pgha.diagnosis.why.report import Report, is_healthy, local
 from pgha.errors import ClusterError
-from pgha.procedures.why.events import Event, Kind
-from pgha.procedures.why.incident import Incident
-from pgha.procedures.why.promotions import Promotion
-from pgha.procedures.why.report import Report, is_healthy, local
 from pgha.text import listed
 
 NEAR_SECONDS = 900

@@ -12,9 +12,9 @@ from operations.sessions.positions import compare
 from operations.sessions.top import show_queries, show_sessions
 from operations.sessions.why import explain
 from operations.util import manual, manual_search
+from pgha.diagnosis.why.promotions import parse_time
 from pgha.errors import ClusterError
 from pgha.metrics import PROMETHEUS_PORT
-from pgha.procedures.why.promotions import parse_time
 from pgha.text import table
 from pgha_cli import folder, several
 from pgha_cli.command_line import EXCLUDE, command, enter, excluding, host, run

@@ -20,9 +20,9 @@ from operations.sessions.copies import look, migration, tool
 from operations.sessions.reconnect import reconnect
 from operations.sessions.restart import reinit, restart
 from pgha.cluster import SOCKET_DIR
+from pgha.diagnosis.migration.report import parse_limit
 from pgha.errors import ClusterError
 from pgha.postgres.session import dbname
-from pgha.procedures.migration.report import parse_limit
 from pgha.procedures.restore.accidents import parse_moment
 from pgha.procedures.restore.targets import Target, parse_target
 from pgha_cli.command_line import (

@@ -24,7 +24,7 @@ import pytest
 from chaos import catalogue
 from chaos.fault import Fault
 from chaos.trial import INVARIANTS, Trial
-from pgha.procedures.why.causes import Cause
+from pgha.diagnosis.why.causes import Cause
 from tests.bench.failover_page import Record
 from tests.chaos import archive, baseline
 from tests.e2e.support import patroni_from_pypi

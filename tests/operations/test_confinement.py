@@ -11,8 +11,8 @@ import pytest
 
 from operations.sessions.copies import tool
 from pgha import PROJECT
+from pgha.diagnosis.migration.report import Report
 from pgha.errors import ClusterError
-from pgha.procedures.migration.report import Report
 from tests.support.clusters import cluster_with
 
 CLUSTER = cluster_with(haproxy_virtual_ip="10.0.0.30", tls_client_names=["db.example.net"])

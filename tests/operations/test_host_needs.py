@@ -14,7 +14,7 @@ import pytest
 from chaos.target import wait_until
 from facts.host_needs import HostLacks
 from operations.findings import host_needs
-from pgha.procedures import readiness
+from pgha.diagnosis import readiness
 from tests.support.local_facts import read
 from tests.support.local_postgres import BINARIES, Server, needs_postgres, temporary_home
 

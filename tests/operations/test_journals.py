@@ -10,7 +10,7 @@ from gevent.subprocess import PIPE, Popen
 
 from operations import sessions
 from operations.sessions.journals import Journals
-from pgha.procedures.why.events import Kind
+from pgha.diagnosis.why.events import Kind
 from tests.support.clusters import cluster_with
 
 PROGRAMS = {

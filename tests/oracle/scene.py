@@ -10,9 +10,9 @@ from itertools import count
 from typing import Any, cast
 
 from facts.catalog import CatalogRows
+from operations.sessions.copies.copy import Database
 from operations.sessions.psql import Tools
 from operations.sessions.put_back import rows, tables
-from operations.sessions.put_back.copy import Database
 from pgha.procedures.restore.targets import Target
 from tests.support import wal_search
 

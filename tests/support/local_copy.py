@@ -8,9 +8,9 @@ from unittest.mock import Mock, patch
 
 from operations import sessions
 from operations.sessions.copies import migration, server
+from operations.sessions.copies.copy import Database
 from operations.sessions.psql import Tools
-from operations.sessions.put_back.copy import Database
-from pgha.procedures.migration.report import Report
+from pgha.diagnosis.migration.report import Report
 from tests.support.local_postgres import Server
 
 # As in the sandbox.conf of pgha-restore-test.

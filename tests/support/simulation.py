@@ -43,7 +43,7 @@ from pgha.cluster import Cluster
 from pgha.deploy import record
 from pgha.deploy.membership import ListedHost
 from pgha.deploy.record import Record
-from pgha.procedures.migration.report import Report
+from pgha.diagnosis.migration.report import Report
 from pgha.procedures.states import Work
 from pgha.procedures.upgrade import trial_report
 from pgha.procedures.upgrade.major import MajorPlan, UpgradeState

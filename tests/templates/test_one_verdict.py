@@ -11,8 +11,8 @@ import yaml
 
 from agents.findings import model, readiness
 from operations.monitoring import server
-from pgha.procedures import readiness_queries
-from pgha.procedures.readiness import NOT_RUN, verdict
+from pgha.diagnosis import readiness_queries
+from pgha.diagnosis.readiness import NOT_RUN, verdict
 from pgha.safety import PatroniMember
 from tests.support.alerts import ALERTS, PROMTOOL
 from tests.support.clusters import cluster_with

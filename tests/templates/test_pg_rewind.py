@@ -9,7 +9,7 @@ import pytest
 from agents.common import origin
 from agents.early_failover.postgres import Postgres
 from operations.util import files
-from pgha.procedures.why.events import parse
+from pgha.diagnosis.why.events import parse
 from tests.support.local_postgres import Server, needs_postgres, running_server
 
 pytestmark = needs_postgres

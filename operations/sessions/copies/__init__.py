@@ -1,1 +1,1 @@
-"""A temporary copy for people and their programs: `pgha psql --at` and `pgha try`."""
+"""Temporary copies of the cluster: for `pgha psql --at` and `pgha try`, and to put data back."""

@@ -10,13 +10,13 @@ from subprocess import DEVNULL
 from operations import sessions
 from operations.procedures.restore.source import BackupSource
 from operations.sessions.copies import server
+from operations.sessions.copies.copy import Database, prepare
 from operations.sessions.psql import LOCK_TIMEOUT, SessionError
-from operations.sessions.put_back.copy import Database, prepare
 from operations.util.screen import step, tell
 from pgha import PROJECT
+from pgha.diagnosis.migration import log
+from pgha.diagnosis.migration.report import Report
 from pgha.errors import ClusterError
-from pgha.procedures.migration import log
-from pgha.procedures.migration.report import Report
 from pgha.procedures.restore.targets import Target
 from pgha.sql import literal, name_of
 from pgha.text import printable

@@ -12,8 +12,8 @@ from operations import sessions
 from operations.pgbackrest.restore_test import needed_mib
 from operations.procedures.restore.source import BackupSource, archive_now
 from operations.procedures.restore.tables import Recovery, recovery_to
+from operations.sessions.copies.copy import Database, prepare, start, wait_until_ready
 from operations.sessions.psql import Session, SessionError
-from operations.sessions.put_back.copy import Database, prepare, start, wait_until_ready
 from operations.util.screen import tell
 from pgha.cluster import Node
 from pgha.errors import ClusterError

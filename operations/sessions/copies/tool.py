@@ -12,7 +12,7 @@ from typing import Any
 
 from operations import sessions
 from operations.sessions.copies import isolated, tunnel
-from operations.sessions.put_back.copy import Database
+from operations.sessions.copies.copy import Database
 from operations.util.screen import tell
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError

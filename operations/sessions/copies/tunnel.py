@@ -12,8 +12,8 @@ from urllib.parse import quote
 import gevent
 
 from facts import MARK
+from operations.sessions.copies.copy import Database
 from operations.sessions.psql import CHUNK_BYTES
-from operations.sessions.put_back.copy import Database
 from pgha.secrets.scram import verifier
 from pgha.sql import literal, name_of
 

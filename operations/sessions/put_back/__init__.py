@@ -10,9 +10,9 @@ from pathlib import Path
 from operations import sessions
 from operations.procedures.restore.source import BackupSource, archive_now
 from operations.procedures.restore.tables import suffix
+from operations.sessions.copies.copy import Database, on_primary, restored
 from operations.sessions.psql import LOCK_TIMEOUT, SessionError
 from operations.sessions.put_back import database, rows, tables
-from operations.sessions.put_back.copy import Database, on_primary, restored
 from operations.util.screen import tell, warn
 from pgha.errors import ClusterError
 from pgha.postgres import session

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from contextlib import closing
 from difflib import get_close_matches
 
-from operations.sessions.put_back.copy import Database
+from operations.sessions.copies.copy import Database
 from pgha.errors import ClusterError
 from pgha.procedures.restore import names
 from pgha.procedures.restore.names import Name

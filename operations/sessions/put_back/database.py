@@ -4,7 +4,7 @@ from contextlib import closing
 
 import click
 
-from operations.sessions.put_back.copy import Database
+from operations.sessions.copies.copy import Database
 from operations.util.screen import show, step
 from pgha.errors import ClusterError
 from pgha.sql import literal, name_of

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from operations.sessions.put_back.copy import Database
+from operations.sessions.copies.copy import Database
 from pgha.procedures.restore import contents
 from pgha.procedures.restore.contents import Entry
 from pgha.sql import array, literal

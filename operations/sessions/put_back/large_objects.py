@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from operations.sessions.put_back.copy import Database, sql
+from operations.sessions.copies.copy import Database, sql
 from operations.util.screen import step
 from pgha.sql import array
 

@@ -15,8 +15,8 @@ from typing import Any
 import click
 
 from operations.procedures.restore.source import BackupSource
+from operations.sessions.copies.copy import Database, naming_search_path, restored, sql
 from operations.sessions.put_back import choice, large_objects
-from operations.sessions.put_back.copy import Database, naming_search_path, restored, sql
 from operations.sessions.put_back.tables import LOCK_TIMEOUT
 from operations.util.screen import ask, step, tell
 from pgha.errors import ClusterError

@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
+from operations.sessions.copies.copy import Database, naming_search_path, sql
 from operations.sessions.put_back import choice, definitions, large_objects
-from operations.sessions.put_back.copy import Database, naming_search_path, sql
 from operations.sessions.put_back.definitions import Definitions
 from operations.util.screen import show, step, warn
 from pgha.errors import ClusterError

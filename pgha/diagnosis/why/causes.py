@@ -5,8 +5,8 @@ from itertools import pairwise
 from math import inf
 
 from agents.early_failover import hangs
-from pgha.procedures.why.events import Kind
-from pgha.procedures.why.incident import BOOTS, NOTICE_SECONDS, Incident
+from pgha.diagnosis.why.events import Kind
+from pgha.diagnosis.why.incident import BOOTS, NOTICE_SECONDS, Incident
 
 # Of HAProxy's health check: the kernel has accepted the connection, but Patroni has not answered.
 NO_RESPONSE = ("Layer6 timeout", "Layer7 timeout")

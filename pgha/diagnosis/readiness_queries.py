@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 from agents.findings.model import ARCHIVE, FOLLOW, RETURN, TAKE_OVER
 from pgha.cluster import Cluster
-from pgha.procedures.readiness import DATA, blocking_replicas
+from pgha.diagnosis.readiness import DATA, blocking_replicas
 
 
 class Queries(NamedTuple):

@@ -9,9 +9,9 @@ from textwrap import wrap
 from typing import Any
 
 from pgha.cluster import Cluster
-from pgha.procedures.why.causes import ASK_AGAIN, Cause, cause_of
-from pgha.procedures.why.events import Event, Kind
-from pgha.procedures.why.incident import NOTICE_SECONDS, Incident
+from pgha.diagnosis.why.causes import ASK_AGAIN, Cause, cause_of
+from pgha.diagnosis.why.events import Event, Kind
+from pgha.diagnosis.why.incident import NOTICE_SECONDS, Incident
 from pgha.text import bullets, duration, fields, listed, table
 
 SCREEN_EVENTS = 24

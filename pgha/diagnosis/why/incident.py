@@ -7,7 +7,7 @@ from datetime import datetime
 from functools import cached_property
 from math import inf
 
-from pgha.procedures.why.events import Event, Kind
+from pgha.diagnosis.why.events import Event, Kind
 
 BOOTS = (Kind.BOOT, Kind.KERNEL_BOOT)
 # A fault is usually noticed within this time, and an election ends within it.

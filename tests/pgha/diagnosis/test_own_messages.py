@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from pgha.procedures.why.events import NAME, Kind
+from pgha.diagnosis.why.events import NAME, Kind
 from tests.support.clusters import ROOT
 
 PRINTERS = (

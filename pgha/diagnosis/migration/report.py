@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from pgha.diagnosis.migration.log import READS, WRITES, Block, Statement
 from pgha.errors import ClusterError
-from pgha.procedures.migration.log import READS, WRITES, Block, Statement
 from pgha.text import count, printable, roughly, size, some
 
 WIDTH, SHOWN = 88, 5

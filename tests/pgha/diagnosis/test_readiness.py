@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from agents.findings.model import ARCHIVE, FOLLOW, RETURN, TAKE_OVER, Unmet
-from pgha.procedures.readiness import NOT_RUN, UNTESTED, obstacles, verdict
+from pgha.diagnosis.readiness import NOT_RUN, UNTESTED, obstacles, verdict
 from pgha.safety import PatroniMember
 
 MEMBERS = [

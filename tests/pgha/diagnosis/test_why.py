@@ -13,12 +13,12 @@ import pytest
 
 from chaos.catalogue import FAULTS
 from operations.sessions.why import save
+from pgha.diagnosis.why.causes import Cause, cause_of
+from pgha.diagnosis.why.events import Kind, parse
+from pgha.diagnosis.why.incident import Incident
+from pgha.diagnosis.why.promotions import Promotion, merge, of_history, parse_time
+from pgha.diagnosis.why.report import Report
 from pgha.errors import ClusterError
-from pgha.procedures.why.causes import Cause, cause_of
-from pgha.procedures.why.events import Kind, parse
-from pgha.procedures.why.incident import Incident
-from pgha.procedures.why.promotions import Promotion, merge, of_history, parse_time
-from pgha.procedures.why.report import Report
 from tests.support.clusters import cluster_with
 
 JOURNALS = {path.stem: path for path in sorted((Path(__file__).parent / "journals").iterdir())}

@@ -6,9 +6,9 @@ import subprocess
 import pytest
 
 from operations.sessions.copies import migration
+from pgha.diagnosis.migration import log
+from pgha.diagnosis.migration.report import Report, parse_limit
 from pgha.errors import ClusterError
-from pgha.procedures.migration import log
-from pgha.procedures.migration.report import Report, parse_limit
 from tests.support import local_copy
 from tests.support.local_postgres import needs_postgres, running_server
 
