@@ -9,8 +9,8 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import pairwise
 
+from agents.common import wal
 from chaos.observations import Probe, Read, ReplicaCheck, Write
-from pgha import wal
 
 # Two members that acknowledge writes within this time are both primaries.
 OVERLAP_SECONDS = 0.1

@@ -7,9 +7,9 @@ from typing import Any, NamedTuple, TypedDict
 from pyinfra.api import StringCommand
 from typing_extensions import override
 
+from agents.common.wal import SEGMENT_BYTES
 from facts import Fact
 from pgha.postgres import session
-from pgha.wal import SEGMENT_BYTES
 
 # Two statements, because only before the switch is the name of the ending segment known.
 WRITE = "select pg_walfile_name(pg_logical_emit_message(true, 'pgha', 'check'))"

@@ -8,10 +8,10 @@ from typing import Any, TypedDict
 from pyinfra.api import StringCommand
 from typing_extensions import override
 
+from agents.common.wal import parse_lsn
 from facts.archive import pgbackrest
 from facts.pgbackrest import AS_TEXT, NO_BACKUP, NO_STANZA, OK, PgbackrestFact
 from pgha.procedures.restore.pitr import Archive, Backup
-from pgha.wal import parse_lsn
 
 HISTORY = re.compile(r"history ([0-9A-F]{8})\.history")
 FILE_MISSING, NOT_DECRYPTED = "55", "95"  # exit statuses of pgBackRest

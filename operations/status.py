@@ -6,6 +6,7 @@ from urllib.parse import quote
 
 from pyinfra import host, inventory, state
 
+from agents.common.wal import SEGMENT_BYTES
 from agents.findings.model import Report
 from facts.archive import WalDisk, WalRoom
 from facts.findings import MemberFindings
@@ -34,7 +35,6 @@ from pgha.settings.databases import READS
 from pgha.sites import site_report
 from pgha.tasks import State
 from pgha.text import count, duration, listed, size, table, wrapped
-from pgha.wal import SEGMENT_BYTES
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from . import files
+from .wal import LSN, format_lsn, parse_lsn
 
 # PostgreSQL renames the label of a backup when its recovery begins, and never reads it again.
 LABEL = "backup_label.old"
@@ -18,7 +19,6 @@ LABEL = "backup_label.old"
 GOAL = "pgha-catch-up"
 # Exists while pg_rewind runs. It is a FIFO, since pg_rewind would remove any regular file.
 REWINDING = "pgha-rewinding"
-LSN = r"([0-9A-F]+)/([0-9A-F]+)"
 
 
 class Goal(NamedTuple):
@@ -41,15 +41,15 @@ def goal(label: str, stored: str) -> Goal | None:
     is_from_replica = "BACKUP FROM: standby" in label
     if "LABEL: " not in label or ("LABEL: pg_basebackup" in label and not is_from_replica):
         return Goal()
-    start = re.search(LSN, label)
-    end = re.match(rf"{LSN} ?(\d*)", stored)
+    start = LSN.search(label)
+    end = re.match(r"(?P<position>[0-9A-F]+/[0-9A-F]+) ?(?P<timeline>\d*)", stored)
     if not (start and end):
         return None
-    position = lsn(end[1], end[2])
+    position = parse_lsn(end["position"])
     # The backup may have brought along the goal of other data. In a backup of the primary, that
     # goal lies before the start. A backup of a replica starts at an old checkpoint, though.
-    is_own = stored.endswith(label) if is_from_replica else position > lsn(start[1], start[2])
-    return Goal(int(end[3] or 0), position) if is_own else None
+    is_own = stored.endswith(label) if is_from_replica else position > parse_lsn(start[0])
+    return Goal(int(end["timeline"] or 0), position) if is_own else None
 
 
 def goal_of(data: Path) -> Goal | None:
@@ -59,7 +59,7 @@ def goal_of(data: Path) -> Goal | None:
 
 def store_goal(data: Path, timeline: int, position: int) -> None:
     """Write GOAL, followed by the label of the data that it belongs to."""
-    files.replace(data / GOAL, f"{lsn_text(position)} {timeline}\n{_read(data / LABEL)}")
+    files.replace(data / GOAL, f"{format_lsn(position)} {timeline}\n{_read(data / LABEL)}")
 
 
 def is_half_rewound(data: Path) -> bool:
@@ -74,14 +74,6 @@ def is_half_rewound(data: Path) -> bool:
         return False
     finally:
         os.close(directory)
-
-
-def lsn(high: str, low: str) -> int:
-    return int(high, 16) << 32 | int(low, 16)
-
-
-def lsn_text(position: int) -> str:
-    return f"{position >> 32:X}/{position & 0xFFFFFFFF:X}"
 
 
 def _read(path: Path) -> str:

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from ..common.etcd import EtcdError
 from ..common.keys import Keys
-from ..common.origin import lsn_text
+from ..common.wal import format_lsn
 from . import gate
 from .dcs import Dcs
 from .settings import Settings
@@ -23,7 +23,7 @@ def main(settings: Settings) -> int:
         print(f"could not find the end of the WAL on {name}: {error}", file=sys.stderr)
         return 1
     role = ", running as the primary" if postgres.is_primary() else ""
-    print(f"{name}: timeline {end.timeline}, position {end.lsn} ({lsn_text(end.lsn)}){role}")
+    print(f"{name}: timeline {end.timeline}, position {end.lsn} ({format_lsn(end.lsn)}){role}")
     return 0
 
 

@@ -16,13 +16,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from ..common import origin
+from ..common import origin, wal
 from .gate import Position
 
 # Of a page of WAL: magic number, flags, timeline, and the position of the page.
 PAGE_HEADER = struct.Struct("=HHIQ")
 SEGMENT = re.compile(r"[0-9A-F]{24}")
-END = re.compile(r"WAL statistics between \S+ and (\w+)/(\w+):")
+END = re.compile(r"WAL statistics between \S+ and (\w+/\w+):")
 # The titles of processes. That of a client's session has its address and port.
 SESSION, WAL_SENDER = rb"^(?!.* walsender ).*(\[local\]|\(\d+\))", rb" walsender "
 SENDER = "SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming'"
@@ -214,7 +214,7 @@ class Postgres:
             last = last if last[:8] == first[:8] else first
             arguments = ("--stats", "-p", self.data_dir / "pg_wal", first, last)
             if end := END.search(self._run("pg_waldump", *arguments, seconds=seconds)):
-                return Position(int(first[:8], 16), origin.lsn(end[1], end[2]))
+                return Position(int(first[:8], 16), wal.parse_lsn(end[1]))
         return None
 
     def _used_segments(self) -> Iterator[str]:

@@ -7,15 +7,16 @@ from contextlib import suppress
 from functools import cache, partial
 from typing import Any
 
+from ..common.wal import segment_name, segment_number
 from .memory import Memory
 from .repository import Backup, Damage, Repository
 
 Listing = Mapping[str, Mapping[str, Any]]
 MANIFEST = "backup.manifest"
 SEGMENT = re.compile(r"[0-9A-F]{24}-[0-9a-f]{40}(\.\w+)?")
+WAL_FOLDER = re.compile(r"[0-9A-F]{16}")
 HISTORY = re.compile(r"(\s*(#.*|\d+\t[0-9A-F]+/[0-9A-F]+\t[^\ufffd\n]*)\n)+\s*")
 CIPHER_BLOCK = 16
-SEGMENTS_PER_FOLDER = 256
 
 
 def find(
@@ -79,9 +80,10 @@ def _require_files(repository: Repository, folder: str, label: str) -> None:
 
 def _stored_files(repository: Repository, folder: str, label: str) -> dict[str, int]:
     """Return the files in the manifest of a backup, with their sizes in the repository."""
-    for name in (MANIFEST, f"{MANIFEST}.copy") if repository.loads_manifest(label) else ():
-        with suppress(Damage, ValueError, IndexError):
-            return _parse(repository.read(f"{folder}/{name}"))
+    if repository.loads_manifest(label):
+        for name in (MANIFEST, f"{MANIFEST}.copy"):
+            with suppress(Damage, ValueError, IndexError):
+                return _parse(repository.read(f"{folder}/{name}"))
     if not repository.may_read(f"{folder}/{MANIFEST}"):
         raise Damage(f"{folder}/{MANIFEST}: Permission denied")
     raise Damage(f"{folder}/{MANIFEST} and its copy are damaged")
@@ -108,38 +110,70 @@ def _require_wal(
     repository: Repository, memory: Memory, backup: Backup, invalid: Collection[str]
 ) -> None:
     """Require each WAL segment from the start of a backup on, and the history of its timelines."""
-    first, top = backup.first_wal, repository.listing(backup.archive)
+    entries = repository.listing(backup.archive)
+    archived = _require_segments(repository, backup, entries, invalid)
 
-    def is_needed(name: str) -> bool:
-        return name[:8] >= first[:8] and name[8:24] >= first[8 : len(name)]
-
-    numbers, timelines = set(), {name[:8] for name in top if re.match("[0-9A-F]{8}", name)}
-    for each in sorted(filter(is_needed, filter(re.compile("[0-9A-F]{16}").fullmatch, top))):
-        files = repository.listing(folder := f"{backup.archive}/{each}")
-        for name in filter(is_needed, filter(SEGMENT.fullmatch, files)):
-            if name[:24] in invalid:
-                raise Damage(f"the verification has found damage in WAL segment {name[:24]}")
-            _require(repository, folder, files, name)
-            numbers.add(_number(name))
-    for number in range(_number(first), max([_number(first), *numbers]) + 1):
-        if number not in numbers:
-            position = "{:08X}{:08X}".format(*divmod(number, SEGMENTS_PER_FOLDER))
+    first = segment_number(backup.first_wal)
+    last = max(archived, default=first)
+    for number in range(first, last + 1):
+        if number not in archived:
+            position = segment_name(0, number)[8:]  # its timeline is unknown
             raise Damage(f"WAL segment …{position} is missing")
-    for timeline in sorted(each for each in timelines if each >= first[:8]):
+
+    timelines = sorted({_timeline(name) for name in entries if re.match("[0-9A-F]{8}", name)})
+    for timeline in timelines:
+        if timeline < _timeline(backup.first_wal):
+            continue
+        name = f"{timeline:08X}.history"
         # An archive lacks the history of the timeline on which it was created.
-        if (name := f"{timeline}.history") in top or timeline > min(timelines):
-            _require(repository, backup.archive, top, name)
+        if name in entries or timeline > timelines[0]:
+            _require(repository, backup.archive, entries, name)
             path = f"{backup.archive}/{name}"
             memory.require(path, partial(_require_history, repository, path))
+
+
+def _require_segments(
+    repository: Repository, backup: Backup, entries: Listing, invalid: Collection[str]
+) -> set[int]:
+    """Require that the archived segments after the start of a backup are intact.
+
+    Return their numbers. `entries` are those of the archive's own folder.
+    """
+    numbers = set()
+    for entry in sorted(entries):
+        if not WAL_FOLDER.fullmatch(entry):
+            continue
+        last_in_folder = f"{entry}000000FF"
+        if not _is_needed(last_in_folder, backup):
+            continue
+        folder = f"{backup.archive}/{entry}"
+        files = repository.listing(folder)
+        for name in files:
+            segment = name[:24]  # a checksum follows
+            if not (SEGMENT.fullmatch(name) and _is_needed(segment, backup)):
+                continue
+            if segment in invalid:
+                raise Damage(f"the verification has found damage in WAL segment {segment}")
+            _require(repository, folder, files, name)
+            numbers.add(segment_number(segment))
+    return numbers
+
+
+def _is_needed(segment: str, backup: Backup) -> bool:
+    """Return whether neither timeline nor position of a segment lies before a backup's start."""
+    has_timeline = _timeline(segment) >= _timeline(backup.first_wal)
+    has_position = segment_number(segment) >= segment_number(backup.first_wal)
+    return has_timeline and has_position
+
+
+def _timeline(name: str) -> int:
+    """Return the timeline of a segment, a folder of segments, or a history file."""
+    return int(name[:8], 16)
 
 
 def _require_history(repository: Repository, path: str) -> None:
     if not HISTORY.fullmatch(repository.read(path)):
         raise Damage(f"{path} is damaged")
-
-
-def _number(segment: str) -> int:
-    return int(segment[8:16], 16) * SEGMENTS_PER_FOLDER + int(segment[16:24], 16)
 
 
 def _require(repository: Repository, folder: str, files: Listing, name: str, size: int = 0) -> None:

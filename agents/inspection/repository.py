@@ -80,8 +80,10 @@ class Repository:
 
     def closed_folders(self) -> list[str]:
         """Return the first folder that a backup or an expiry could not change."""
-        tops = (Path(self.directory, kind, self.stanza) for kind in ("backup", "archive"))
-        for top in tops if self.directory else ():
+        if not self.directory:  # a bucket has no folders
+            return []
+        for kind in ("backup", "archive"):
+            top = Path(self.directory, kind, self.stanza)
             for parent, folders, _ in os.walk(top):
                 for path in (Path(parent, name) for name in ("", *folders)):
                     if path.is_symlink() and path != top:

@@ -8,6 +8,7 @@ import sys
 from base64 import b64decode, b64encode
 
 from ..common.keys import CONFIG, LOCK, Key, Keys, Transaction
+from ..common.wal import parse_lsn
 from .member import SYSTEM, Failure, Member
 
 POOLS_SECONDS, REPLAY_SECONDS, START_SECONDS = 120, 10, 30
@@ -69,11 +70,10 @@ def upgrade(member: Member) -> None:
     checkpoint = _control(member, given.old_bin, given.data, "Latest checkpoint location")
     member.postgres(*member.step("link"))
     member.postgres(*member.step("pack", checkpoint))
-    high, low = (int(part, 16) for part in checkpoint.split("/"))
 
     def has_replayed() -> bool:
         replayed = member.rest(given.keeper, "patroni").get("xlog", {}).get("replayed_location")
-        return bool((replayed or 0) > (high << 32) + low)
+        return bool((replayed or 0) > parse_lsn(checkpoint))
 
     if given.keeper and not member.wait(has_replayed, REPLAY_SECONDS):
         raise Failure(f"{given.keeper} has not replayed all commits, so an undo would lose some")

@@ -3,6 +3,7 @@
 import time
 from collections.abc import Mapping, Sequence
 
+from agents.common import wal
 from facts.archive import LIMIT, ArchiveBacklog, ArchivedSegment, WalQueue
 from facts.pgbackrest import PgbackrestInfo, Repository
 from facts.restorable import ArchiveListing, RestorableBackups
@@ -12,7 +13,6 @@ from operations.checks.result import NOTHING, CheckResult, result
 from operations.pgbackrest import claim, repositories
 from operations.postgresql import switch_wal, timeline
 from operations.util.reading import read, read_if_up
-from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.procedures.restore.pitr import Archive
 from pgha.secrets import Secrets

@@ -7,6 +7,7 @@ from pathlib import PurePosixPath
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from agents.common import wal
 from agents.common.origin import REWINDING
 from agents.early_failover import fence
 from agents.early_failover.settings import PRE_PROMOTE
@@ -22,7 +23,6 @@ from operations.util import files
 from operations.util.files import Directory, File
 from operations.util.reading import read
 from operations.util.wait import look_at, wait_until
-from pgha import wal
 from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
 from pgha.postgres import member_config
 from pgha.postgres.access import pg_hba, pg_ident

@@ -17,6 +17,7 @@ import click
 from agents import accidents as agent
 from agents.accidents.__main__ import Request
 from agents.accidents.detection import MIN_ROWS, MIN_SHARE, Accident
+from agents.common import wal
 from facts.catalog import CatalogRows, ControlFile, KeyedTables
 from facts.each_database import EachDatabase
 from facts.patroni import PatroniStatus
@@ -32,7 +33,6 @@ from operations.sessions.psql import Tools
 from operations.util import programs
 from operations.util.reading import read
 from operations.util.screen import step, tell
-from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, pitr

@@ -5,7 +5,7 @@ import re
 import click
 import gevent
 
-from agents.common.origin import LSN, lsn
+from agents.common.wal import parse_lsn
 from operations import sessions
 from operations.patroni.early_failover import PROGRAM
 from operations.util.failures import AGAIN, ProgramError
@@ -66,13 +66,13 @@ def parse(output: str) -> Wal | None:
     if not (values := OUTPUT.search(output)):
         return None
     upgrade, timeline, end, primary, version, system = values.groups()
-    history = re.findall(rf"^(\d+)\t{LSN}", output, re.MULTILINE)
+    history = re.findall(r"^(\d+)\t([0-9A-F]+/[0-9A-F]+)", output, re.MULTILINE)
     return Wal(
         version=int(version),
         system=system,
         timeline=int(timeline),
         end=int(end),
-        forks={int(number): lsn(high, low) for number, high, low in history},
+        forks={int(number): parse_lsn(lsn) for number, lsn in history},
         promotion="".join(re.findall(r"^rmgr: .*desc: (.*)", output, re.MULTILINE)),
         is_primary=bool(primary),
         is_kept=upgrade == "finished",

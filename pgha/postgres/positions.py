@@ -5,7 +5,7 @@ from itertools import combinations
 from math import inf
 from typing import NamedTuple
 
-from agents.common.origin import lsn_text
+from agents.common.wal import format_lsn
 from pgha.errors import ClusterError
 from pgha.text import listed, table
 
@@ -51,11 +51,11 @@ def rows(members: Mapping[str, Wal]) -> list[str]:
     cells = [("MEMBER", "VERSION", "TIMELINE", "END OF WAL", "FORKED FROM", "")]
     for name, wal in members.items():
         parent = max(wal.forks, default=0)
-        fork = f"timeline {parent} at {lsn_text(wal.forks[parent])}" if parent else ""
+        fork = f"timeline {parent} at {format_lsn(wal.forks[parent])}" if parent else ""
         note = "runs as a primary" if wal.is_primary else ""
         if wal.is_kept:
             note = "old replica of the upgrade, not compared"
-        cells.append((name, str(wal.version), str(wal.timeline), lsn_text(wal.end), fork, note))
+        cells.append((name, str(wal.version), str(wal.timeline), format_lsn(wal.end), fork, note))
     return table(cells)
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from agents.common import origin
+from agents.common import origin, wal
 from agents.common.keys import LOCK, MEMBERS, PRIMARY, Key, Keys
 from agents.early_failover import gate
 from tests.support.create_replica import Member
@@ -32,7 +32,7 @@ def restored(source: Source) -> int:
     """Return the goal after pgha-create-replica has run."""
     with TemporaryDirectory() as folder:
         member = Member(Path(folder))
-        member.set_source(origin.lsn_text(FIRST + source.position), not source.is_promoted)
+        member.set_source(wal.format_lsn(FIRST + source.position), not source.is_promoted)
         assert member.create().returncode == 0
         (member.folder / origin.LABEL).write_text(RESTORED)
         return _in_the_model(origin.goal_of(member.folder))
@@ -43,7 +43,7 @@ def copied(source: Source) -> int:
     """Return the goal after pg_basebackup, which also copies a goal that its source has reached."""
     role = "primary" if source.is_promoted else "standby"
     label = f"{START}BACKUP FROM: {role}\nLABEL: pg_basebackup base backup\n"
-    return _in_the_model(origin.goal(label, f"{origin.lsn_text(FIRST)} 1\n"))
+    return _in_the_model(origin.goal(label, f"{wal.format_lsn(FIRST)} 1\n"))
 
 
 @cache

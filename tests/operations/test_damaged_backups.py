@@ -4,11 +4,11 @@ from typing import Any
 
 import pytest
 
+from agents.common.wal import SEGMENT_BYTES, segment_name
 from operations.pgbackrest import inspection
 from operations.procedures.restore.source import BackupSource, choose_path
 from pgha.procedures.restore.pitr import Archive, Backup
 from pgha.procedures.restore.targets import parse_target
-from pgha.wal import SEGMENT_BYTES, segment_name
 from tests.support import harness
 from tests.support.clusters import cluster_with
 

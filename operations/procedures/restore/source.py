@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from pyinfra.api import FactBase
 
+from agents.common import wal
 from facts.archive import ArchivedSegment
 from facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from operations import postgresql, run, ssh_trust
@@ -16,7 +17,6 @@ from operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
 from operations.util.reading import read
 from operations.util.screen import step
 from operations.util.wait import within
-from pgha import wal
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.procedures.restore import timelines

@@ -14,6 +14,7 @@ from typing import Any
 
 import click
 
+from agents.common.wal import format_lsn
 from operations.procedures.restore.source import BackupSource
 from operations.sessions.copies.copy import Database, naming_search_path, restored, sql
 from operations.sessions.put_back import choice, large_objects
@@ -23,7 +24,6 @@ from pgha.errors import ClusterError
 from pgha.procedures.restore.targets import Target
 from pgha.sql import array, literal
 from pgha.text import count, printable, table
-from pgha.wal import format_lsn
 
 VERSIONS = "row-versions"  # a folder that stays between both copies
 SHOWN_KEYS, KEYS_PER_QUERY = 5, 50_000

@@ -7,13 +7,13 @@ from itertools import groupby
 from shlex import join
 
 from agents.accidents.detection import Accident
+from agents.common.wal import format_lsn
 from pgha.errors import ClusterError
 from pgha.procedures.restore import names
 from pgha.procedures.restore.pitr import HistoryEntry
 from pgha.procedures.restore.targets import accident_id, parse_time
 from pgha.sql import DRILL_TABLE, IMPORT_PREFIX
 from pgha.text import count, printable, table
-from pgha.wal import format_lsn
 
 UNITS = {"seconds": 1, "minutes": 60, "hours": 3600, "days": 86400, "weeks": 604800}
 LINES_PER_TRANSACTION = 5

@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from itertools import pairwise
 
-from pgha import wal
+from agents.common import wal
+from agents.common.wal import LSN, SEGMENT_BYTES, format_lsn, parse_lsn
 from pgha.errors import ClusterError
 from pgha.procedures.restore.targets import Target
 from pgha.tasks import option
-from pgha.wal import LSN, SEGMENT_BYTES, format_lsn, parse_lsn
 
 RESTORE_BY_HAND = (
     "Stop Patroni on all members and restore by hand, see https://pgbackrest.org/user-guide.html."

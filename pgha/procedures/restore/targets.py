@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Literal
 
+from agents.common.wal import LSN, format_lsn, parse_lsn
 from pgha.errors import ClusterError
-from pgha.wal import LSN, format_lsn, parse_lsn
 
 TARGET_HINT = (
     "The target is latest, a time with its zone (2026-03-01 14:30:00+01:00),"

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 
-from pgha import wal
+from agents.common import wal
 from pgha.errors import ClusterError
 from pgha.procedures.restore.pitr import Archive, Backup, timeline_history
 from pgha.tasks import option

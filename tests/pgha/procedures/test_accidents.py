@@ -9,10 +9,10 @@ from hypothesis import given, strategies
 
 from agents.accidents import records
 from agents.accidents.detection import Accident
+from agents.common.wal import segment_name
 from pgha.errors import ClusterError
 from pgha.procedures.restore import accidents, names, pitr
 from pgha.procedures.restore.targets import parse_target
-from pgha.wal import segment_name
 
 NOW = datetime(2026, 3, 1, 15).timestamp()
 ARCHIVE = pitr.Archive(

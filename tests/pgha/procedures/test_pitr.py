@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from agents.common.wal import SEGMENT_BYTES, format_lsn, parse_lsn, restores
 from pgha.errors import ClusterError
 from pgha.procedures.restore.pitr import (
     Archive,
@@ -23,7 +24,6 @@ from pgha.procedures.restore.pitr import (
 )
 from pgha.procedures.restore.targets import Target, parse_target
 from pgha.procedures.restore.timelines import choose, require_certain
-from pgha.wal import SEGMENT_BYTES, format_lsn, parse_lsn, restores
 
 MIB16 = 16 << 20
 # Timeline 2 began with a failover in segment 5, and 3 with a failover in segment 9. A restore to
