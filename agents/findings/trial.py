@@ -12,9 +12,9 @@ import shutil
 import subprocess
 import threading
 import time
-from functools import lru_cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 from .memory import HostMemory, shortage
 from .model import Finding, Settings
@@ -47,11 +47,22 @@ class Refusal(Exception):
     """Why PostgreSQL would not start."""
 
 
+class Pass(NamedTuple):
+    """A trial that has passed: the `_changes` of its files, and its time by the monotonic clock."""
+
+    changes: tuple[int, ...]
+    began: float
+
+
+_last_passes: dict[Path, Pass] = {}
+"""By data directory."""
+
+
 def error(settings: Settings) -> str:
     """Return why PostgreSQL would not start, or "". See UNDECIDED."""
     data = Path(settings.data_dir)
     try:
-        _require_start(data, _changes(data), time.monotonic() // VALID_SECONDS)
+        _require_start(data)
     except Refusal as refusal:
         return re.sub(r"(?<=PGSQL\.)\d+", str(settings.port), str(refusal))
     except subprocess.TimeoutExpired:
@@ -61,14 +72,19 @@ def error(settings: Settings) -> str:
     return ""
 
 
-@lru_cache(maxsize=1)
-def _require_start(data: Path, *_state: object) -> None:
-    """Raise Refusal unless a trial passes, or has passed in this process with the same `_state`."""
+def _require_start(data: Path) -> None:
+    """Raise Refusal unless a trial passes, or has passed recently with the same files."""
+    changes = _changes(data)
+    now = time.monotonic()
+    last = _last_passes.get(data)
+    if last and last.changes == changes and now - last.began < VALID_SECONDS:
+        return
     with TemporaryDirectory(prefix="pgha-trial-") as folder:
         try:
             Trial(data, Path(folder, "data")).run()
         except Refusal as refusal:
             raise Refusal(str(refusal).replace(f"{folder}/data", str(data))) from None
+    _last_passes[data] = Pass(changes, now)
 
 
 def _changes(data: Path) -> tuple[int, ...]:

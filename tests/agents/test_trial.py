@@ -137,9 +137,9 @@ def test_trials_in_several_threads_do_not_meet(server):
 settings = model.Settings(sys.argv[1], "", 0, "", 0, {{}}, {{}}, {{}})
 ports, run = set(), trial.Trial._postgres
 trial.Trial._postgres = lambda *words, **more: ports.add(more.get("port")) or run(*words, **more)
-trial._require_start.cache_clear()
+trial._last_passes.clear()
 thread = trial.threading.Thread(target=trial.error, args=[settings])
-trial.error(settings); trial._require_start.cache_clear(); thread.start(); thread.join()
+trial.error(settings); trial._last_passes.clear(); thread.start(); thread.join()
 print(len(ports - {{None}}))
 """
     assert trial(server, program) == "2"

@@ -27,6 +27,8 @@ MISSING = re.compile(r'(?:SELECT|PARSE): relation "(?:.*[.])?(.*)" does not exis
 SILENT_TAGS = ("LOCK TABLE", "TRUNCATE TABLE", "CLUSTER", "REPACK", "REINDEX")
 LOGIN_TAGS = ("authentication", "startup")
 BEGIN = re.compile(r"(?:statement|execute [^:]*): (.*)", re.DOTALL)
+END = re.compile(r"duration: \S+ ms")
+TEMPORARY_FILE = re.compile(r"temporary file: .*size (\d+)")
 COMMENT = re.compile(r"--[^\n]*|/\*.*?\*/", re.DOTALL)
 TEXT_LENGTH = 1000
 
@@ -92,84 +94,173 @@ def statements(
 
     + known: by database and OID
     """
-    result, readers = list[Statement](), dict[str, _Reader]()
+    result: list[Statement] = []
+    readers: dict[str, _Reader] = {}
     for entry in entries:
-        if (name := entry.get("dbname", "")) not in readers:
-            readers[name] = _Reader(known.get(name, {}), result)
+        database = entry.get("dbname", "")
+        if database not in readers:
+            readers[database] = _Reader(known.get(database, {}), result)
         now = datetime.fromisoformat(entry["timestamp"][:23] + "Z").timestamp()
-        readers[name].add(entry, now)
-    return result if any(reader.last for reader in readers.values()) else []
+        readers[database].add(entry, now)
+    return result if any(reader.processes for reader in readers.values()) else []
+
+
+@dataclass
+class _Process:
+    """A session of the migration.
+
+    + last: its newest statement
+    + began: since when that runs; None after its end
+    + silent: its statements with SILENT_TAGS that have ended since the last sample
+    + unseen: those before the last sample, which has shown no lock of them
+    """
+
+    last: Statement
+    began: float | None
+    silent: list[Statement] = field(default_factory=list)
+    unseen: list[Statement] = field(default_factory=list)
+
+
+class _Key(NamedTuple):
+    transaction: str
+    table: str
+    kind: str
+
+
+class _Lock(NamedTuple):
+    block: Block
+    since: float
+
+
+class _Locks:
+    """What the transactions in one database have blocked, and for how long."""
+
+    def __init__(self) -> None:
+        self.known: dict[_Key, _Lock] = {}
+        self.held: set[_Key] = set()  # in the last sample
+
+    def add(self, key: _Key, now: float) -> Block | None:
+        """Note a lock of a sample. Return its block if no earlier sample has shown it."""
+        self.held.add(key)
+        if lock := self.known.get(key):
+            lock.block.seconds = round(now - lock.since, 3)
+            return None
+        block = Block(key.table, key.kind)
+        self.known[key] = _Lock(block, now)
+        return block
+
+    def prolong(self, transaction: str | None, now: float) -> None:
+        """Count the locks of a transaction that still runs, even if the samples are late."""
+        for key in self.held & self.known.keys():
+            if key.transaction == transaction:
+                lock = self.known[key]
+                lock.block.seconds = round(now - lock.since, 3)
+
+    def forget(self, blocks: Iterable[Block]) -> None:
+        wrong = {id(block) for block in blocks}  # those of other transactions can be equal
+        self.known = {key: lock for key, lock in self.known.items() if id(lock.block) not in wrong}
+
+
+@dataclass
+class _Growth:
+    """Gives the WAL and the disk space between two samples to the longest statement in that time.
+
+    + recent: the statements that have run since the last sample
+    + wal, size: the position and the database's size in that sample, in bytes
+    """
+
+    recent: list[Statement] = field(default_factory=list)
+    wal: int = 0
+    size: int = 0
+
+    def add(self, sample: Mapping[str, Any], running: list[Statement]) -> None:
+        wal = max(sample["wal"], self.wal)
+        size = sample["size"] or self.size
+        if self.recent:
+            writer = max(self.recent, key=lambda each: each.seconds)
+            writer.wal_bytes += wal - self.wal
+            writer.disk_bytes += max(size - self.size, 0)
+        self.wal = wal
+        self.size = size
+        self.recent = running
 
 
 class _Reader:
     """Adds the statements of one database to a list."""
 
     def __init__(self, known: Mapping[int, Relation], result: list[Statement]) -> None:
-        self.known, self.statements = known, result
+        self.known = known
+        self.statements = result
+        # The OIDs that applications may use. Samples add those of new relations.
         self.used = {oid for oid, relation in known.items() if not relation.is_new}
-        # By process: its last statement, since when that runs, and those with SILENT_TAGS.
-        self.last, self.began = dict[int, Statement](), dict[int, float]()
-        self.silent, self.unseen = dict[int, list[Statement]](), dict[int, list[Statement]]()
-        self.names = defaultdict[str, list[str]](list)  # of each table and its indexes
+        # By table, its own name and those of its indexes.
+        self.names: defaultdict[str, list[str]] = defaultdict(list)
         for relation in known.values():
             for table in relation.tables:
                 self.names[table].append(relation.own_name)
-        self.recent = list[Statement]()  # those that have run since the last sample
-        self.blocks = dict[tuple[str, str, str], tuple[float, Block]]()
-        self.held = set[tuple[str, str, str]]()  # the keys of those in the last sample
-        self.missing = list[tuple[str, Statement]]()  # tables, with the reads that have failed
-        self.wal = self.size = self.newest_pid = 0
+        self.processes: dict[int, _Process] = {}
+        self.newest_pid = 0
+        # The tables that did not exist, with the reads that have failed for that.
+        self.missing: list[tuple[str, Statement]] = []
+        self.locks = _Locks()
+        self.growth = _Growth()
 
     def add(self, entry: Mapping[str, Any], now: float) -> None:
-        pid, message = entry["pid"], entry.get("message", "")
-        for each, began in self.began.items():
-            self.last[each].seconds = round(now - began, 3)
+        for each in self.processes.values():
+            if each.began is not None:
+                each.last.seconds = round(now - each.began, 3)
+
+        process = self.processes.get(entry["pid"])
+        message = entry.get("message", "")
         if entry["error_severity"] in ("ERROR", "FATAL") and "statement" in entry:
-            if pid not in self.began:  # PostgreSQL logs only what it could parse
-                self._begin(pid, entry["statement"], now)
-            _fail(self.last[pid], entry)
-            if match := MISSING.fullmatch(f"{entry.get('ps')}: {message}"):
-                self.missing.append((match[1], self.last[pid]))
-            del self.began[pid]
+            self._end_with_error(entry, now)
         elif entry["error_severity"] == "FATAL" and entry.get("ps") in LOGIN_TAGS:
-            if entry.get("dbname") != "postgres":  # tools look there for their own database
-                self.statements.append(Statement(f"log in as {entry.get('user')}"))
-                _fail(self.statements[-1], entry)
+            self._refused_login(entry)
         elif "pgha_sample" in entry.get("context", "") and message.startswith("pgha: "):
             self._sample(json.loads(message.removeprefix("pgha: ")), now)
-            # The observer may read the locks before a silent statement, and log them after it.
-            unseen = {key: [s for s in each if not s.blocks] for key, each in self.silent.items()}
-            self.unseen, self.silent = {} if pid in self.last else unseen, {}
+            self._age_silent_statements(is_from_observer=process is None)
         elif match := BEGIN.match(message):
-            self._begin(pid, match[1], now)
-            self._prolong(entry.get("vxid"), now)
-        elif re.fullmatch(r"duration: \S+ ms", message) and pid in self.began:
-            self._end(pid, entry.get("ps"))
-        elif (match := re.match(r"temporary file: .*size (\d+)", message)) and pid in self.last:
-            self.last[pid].disk_bytes += int(match[1])
+            self._begin(entry["pid"], match[1], now)
+            self.locks.prolong(entry.get("vxid"), now)
+        elif process and process.began is not None and END.fullmatch(message):
+            self._end(process, entry.get("ps"))
+        elif process and (match := TEMPORARY_FILE.match(message)):
+            process.last.disk_bytes += int(match[1])
 
-    def _begin(self, pid: int, text: str, now: float) -> None:
+    def _begin(self, pid: int, text: str, now: float) -> _Process:
         text = re.sub(r"(?i)(password(?: +'|=))[^']*", r"\1…", text.strip()[:TEXT_LENGTH])
-        self.last[pid], self.began[pid] = Statement(text), now
+        statement = Statement(text)
+        self.statements.append(statement)
+        self.growth.recent.append(statement)
         self.newest_pid = pid
-        self.statements.append(self.last[pid])
-        self.recent.append(self.last[pid])
+        process = self.processes.setdefault(pid, _Process(statement, now))
+        process.last = statement
+        process.began = now
+        return process
 
-    def _end(self, pid: int, tag: str | None) -> None:
-        del self.began[pid]
-        if tag in SILENT_TAGS and not self.last[pid].blocks:
-            self.silent.setdefault(pid, []).append(self.last[pid])
+    def _end(self, process: _Process, tag: str | None) -> None:
+        process.began = None
+        if tag in SILENT_TAGS and not process.last.blocks:
+            process.silent.append(process.last)
         elif tag == "ALTER TABLE":
-            self._forget_rows(self.last[pid])
+            self._forget_rows(process.last)
         elif tag == "CREATE TABLE":
-            self._excuse_reads(self.last[pid])
+            self._excuse_reads(process.last)
 
-    def _prolong(self, transaction: str | None, now: float) -> None:
-        """Count the locks of a transaction that still runs, even if the samples are late."""
-        for key in self.held & self.blocks.keys():
-            if key[0] == transaction:
-                since, block = self.blocks[key]
-                block.seconds = round(now - since, 3)
+    def _end_with_error(self, entry: Mapping[str, Any], now: float) -> None:
+        process = self.processes.get(entry["pid"])
+        if not process or process.began is None:  # PostgreSQL logs only what it could parse
+            process = self._begin(entry["pid"], entry["statement"], now)
+        process.began = None
+        _fail(process.last, entry)
+        if match := MISSING.fullmatch(f"{entry.get('ps')}: {entry['message']}"):
+            self.missing.append((match[1], process.last))
+
+    def _refused_login(self, entry: Mapping[str, Any]) -> None:
+        if entry.get("dbname") != "postgres":  # tools look there for their own database
+            login = Statement(f"log in as {entry.get('user')}")
+            _fail(login, entry)
+            self.statements.append(login)
 
     def _excuse_reads(self, creation: Statement) -> None:
         """A tool that creates a table after it could not read it has only looked for it."""
@@ -178,47 +269,49 @@ class _Reader:
 
     def _forget_rows(self, statement: Statement) -> None:
         """Forget the lock with which a foreign key is validated, since it locks no row."""
-        if ";" not in statement.text.rstrip(";") and len(statement.text) < TEXT_LENGTH:
-            wrong = {id(block) for block in statement.blocks if block.is_of_rows}
-            statement.blocks = [block for block in statement.blocks if id(block) not in wrong]
-            self.blocks = {k: v for k, v in self.blocks.items() if id(v[1]) not in wrong}
+        may_be_several = ";" in statement.text.rstrip(";") or len(statement.text) >= TEXT_LENGTH
+        if may_be_several:
+            return
+        self.locks.forget(block for block in statement.blocks if block.is_of_rows)
+        statement.blocks = [block for block in statement.blocks if not block.is_of_rows]
 
     def _sample(self, sample: Mapping[str, Any], now: float) -> None:
         self.used.update(sample["new"])
-        self.held.clear()
-        for holder, transaction, oid, mode in sample["locks"]:
-            pid = holder or self.newest_pid  # a prepared transaction has no process
-            if oid in self.used and pid in self.last:
+        self.locks.held.clear()
+        for pid, transaction, oid, mode in sample["locks"]:
+            # A prepared transaction has no process.
+            process = self.processes.get(pid or self.newest_pid)
+            if process and oid in self.used:
                 relation = self.known[oid]
                 for table, kind in product(relation.tables, relation.blocked_by(mode)):
-                    self._block(pid, transaction, Block(table, kind), now)
+                    if block := self.locks.add(_Key(transaction, table, kind), now):
+                        self._cause(process, table).blocks.append(block)
         for pid, oid in sample["rewrites"]:
-            if oid in self.used and pid in self.last:
-                rewrites = {*self.last[pid].rewrites, *self.known[oid].tables}
-                self.last[pid].rewrites = sorted(rewrites)
-        wal, size = max(sample["wal"], self.wal), sample["size"] or self.size
-        if self.recent:
-            writer = max(self.recent, key=lambda each: each.seconds)
-            writer.wal_bytes += wal - self.wal
-            writer.disk_bytes += max(size - self.size, 0)
-        self.wal, self.size = wal, size
-        self.recent = [self.last[pid] for pid in self.began]
+            process = self.processes.get(pid)
+            if process and oid in self.used:
+                process.last.rewrites = sorted({*process.last.rewrites, *self.known[oid].tables})
+        running = [each.last for each in self.processes.values() if each.began is not None]
+        self.growth.add(sample, running)
 
-    def _block(self, pid: int, transaction: str, new: Block, now: float) -> None:
-        key = (transaction, new.table, new.kind)
-        since, block = self.blocks.setdefault(key, (now, new))
-        self.held.add(key)
-        block.seconds = round(now - since, 3)
-        if block is new:
-            self._cause(pid, block.table).blocks.append(block)
+    def _age_silent_statements(self, is_from_observer: bool) -> None:
+        """After a sample, keep only those that can still be the cause of a new lock.
 
-    def _cause(self, pid: int, table: str) -> Statement:
+        The observer may read the locks before a silent statement, and log them after it. A sample
+        of the migration's own event trigger is never late.
+        """
+        for process in self.processes.values():
+            process.unseen = []
+            if is_from_observer:
+                process.unseen = [each for each in process.silent if not each.blocks]
+            process.silent = []
+
+    def _cause(self, process: _Process, table: str) -> Statement:
         """Return the statement that locked a table: the first recent one that names it."""
-        silent = self.unseen.get(pid, []) + self.silent.get(pid, [])
+        silent = process.unseen + process.silent
         if not silent:
-            return self.last[pid]
+            return process.last
         names = "|".join(map(re.escape, self.names[table]))
-        for statement in (*silent, self.last[pid]):
+        for statement in (*silent, process.last):
             if re.search(rf"(?i)(?<!\w)({names})(?!\w)", COMMENT.sub(" ", statement.text)):
                 return statement
         return silent[-1]  # it locks partitions, and the tables of CASCADE, without naming them
