@@ -162,7 +162,8 @@ def failover(name: str | None, preview: bool, confirm: str | None) -> None:
     """Promote a replica although commits may be lost.
 
     Use it if no member is promoted, and the one with the last commits will not return. By default,
-    the replica with the most WAL becomes the primary. It asks for the cluster's name first.
+    the replica with the most WAL becomes the primary. If the replicas are on different timelines,
+    name one. It asks for the cluster's name first.
 
     \b
         pgha failover
