@@ -5,6 +5,7 @@ ssh runs as the master of a shared connection. paramiko provides only the channe
 
 import math
 import os
+import re
 import shutil
 import socket
 from contextlib import ExitStack, suppress
@@ -46,7 +47,7 @@ def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
     if not shutil.which("ssh"):
         return None
     if for_paramiko.keys() - TIMEOUTS:
-        _refuse_revoked_keys(host)
+        _check_host_key(host)
         return None
     try:
         return _with_right_key(host)
@@ -54,8 +55,11 @@ def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
         raise ConnectionError(ssh.reason(error.args[0]) or "no answer") from None
 
 
-def _refuse_revoked_keys(host: Host) -> None:
-    """Raise ConnectionError if a key of a host is revoked, which paramiko would ignore."""
+def _check_host_key(host: Host) -> None:
+    """Prepare a login by paramiko, which then accepts only a known key.
+
+    Raises ConnectionError if a key of the host is revoked, which paramiko would ignore.
+    """
     values = ssh.configuration(host)
     if values.get("revokedhostkeys", "none") != "none":
         raise ConnectionError(
@@ -64,9 +68,16 @@ def _refuse_revoked_keys(host: Host) -> None:
     name = values.get("hostkeyalias", values["hostname"])
     if values["port"] != "22" and "hostkeyalias" not in values:
         name = f"[{name}]:{values['port']}"
-    for file in f"{values['userknownhostsfile']} {values['globalknownhostsfile']}".split():
-        if "@revoked" in spawning.run("ssh-keygen", "-F", name, "-f", file).stdout:
+    files = f"{values['userknownhostsfile']} {values['globalknownhostsfile']}"
+    is_known = False
+    for file in {*files.split(), *re.split(" (?=/)", files)}:  # ssh quotes no blank in a path
+        lines = spawning.run("ssh-keygen", "-F", name, "-f", file).stdout
+        if "@revoked" in lines:
             raise ConnectionError(f"{file} revokes a key: remove ssh_paramiko_connect_kwargs")
+        is_known |= bool(lines)
+    if not is_known:
+        with suppress(ConnectionError):  # ssh saves a key that it accepts before it logs in
+            _start(host)
 
 
 def _with_right_key(host: Host) -> tuple[socket.socket, IO[bytes]]:
@@ -121,8 +132,9 @@ def _options(host: Host) -> dict[str, Any]:
     }
     if options["ConnectTimeout"] == "none":
         options["ConnectTimeout"] = round(host.state.config.CONNECT_TIMEOUT or 10)
-    if timeouts := host.data.get("ssh_paramiko_connect_kwargs"):
-        options["ConnectTimeout"] = math.ceil(max(each or 1 for each in timeouts.values()))
+    for_paramiko = host.data.get("ssh_paramiko_connect_kwargs") or {}
+    if timeouts := [for_paramiko[name] or 1 for name in TIMEOUTS & for_paramiko.keys()]:
+        options["ConnectTimeout"] = math.ceil(max(timeouts))
     if not 0 < int(values["serveraliveinterval"]) <= KEEPALIVE_SECONDS:
         # Firewalls forget idle connections. hanging.py decides when a host has stopped answering.
         options |= {"ServerAliveInterval": KEEPALIVE_SECONDS, "ServerAliveCountMax": 1000}

@@ -11,7 +11,9 @@ import paramiko
 import pytest
 from paramiko.common import AUTH_PARTIALLY_SUCCESSFUL, AUTH_SUCCESSFUL
 from paramiko.server import InteractiveQuery
+from pyinfra.api import Config, Inventory, State
 
+from operations.util import ssh
 from tests.support import sshd
 from tests.support.home import Home
 
@@ -159,8 +161,15 @@ ONLY_SCRIPTS = {
     "arguments for paramiko, and RevokedHostKeys": Setup(
         FOR_PARAMIKO, config="RevokedHostKeys {keys}/host.pub", reason="ignores RevokedHostKeys"
     ),
-    "arguments for paramiko, and an unknown host key": Setup(
-        FOR_PARAMIKO, known="", reason="No host key"
+    "arguments for paramiko, and a revoked host key in a path with a blank": Setup(
+        FOR_PARAMIKO, config='GlobalKnownHostsFile "{keys}/is revoked"', reason="revokes a key"
+    ),
+    "arguments for paramiko, and an unknown host key": Setup(FOR_PARAMIKO, known=""),
+    "arguments for paramiko, an unknown host key, and strict checking": Setup(
+        FOR_PARAMIKO, config=STRICT, known="", reason="No host key"
+    ),
+    "arguments for paramiko, and a changed host key": Setup(
+        FOR_PARAMIKO, known="other0", reason="key"
     ),
 }
 CASES = [
@@ -181,7 +190,8 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, int
         (keys / "included").write_text(DB.format(port=port))
         (keys / "own-config").write_text(f"{DB.format(port=port)} UserKnownHostsFile /dev/null")
         (keys / "100% known").write_text(f"* {(keys / 'other0.pub').read_text()}")
-        (keys / "revoked").write_text(f"@revoked * {(keys / 'host.pub').read_text()}")
+        for name in ("revoked", "is revoked"):
+            (keys / name).write_text(f"@revoked * {(keys / 'host.pub').read_text()}")
         key = (keys / "right").read_text()
         for name, text, mode in (("readable", key, 0o644), ("stripped", key.strip(), 0o600)):
             (keys / name).write_text(text)
@@ -239,6 +249,17 @@ def test_the_files_below_home_count_although_ssh_has_another_home(known, reason,
     (tmp_path / ".ssh/known_hosts").write_text(f"* {(keys / f'{known}.pub').read_text()}")
     (tmp_path / ".ssh/id_ed25519").symlink_to(keys / "right")
     assert reason in Home(tmp_path).pgha("-c", "shop", "status", SSH_AUTH_SOCK="").stderr
+
+
+def test_the_configuration_of_the_system_counts_beside_that_below_home(tmp_path, monkeypatch):
+    (tmp_path / ".ssh").mkdir()
+    (tmp_path / ".ssh/config").write_text("Port 2201\n")
+    (tmp_path / "system").write_text(f"Port 2202\n{STRICT}")
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    monkeypatch.setattr(ssh, "SYSTEM_CONFIGURATION", str(tmp_path / "system"))
+    values = ssh.configuration(State(Inventory((["db1"], {})), Config()).inventory.get_host("db1"))
+    assert (values["port"], values["stricthostkeychecking"]) == ("2201", "true")
 
 
 class SecondFactor(paramiko.ServerInterface):
