@@ -6,13 +6,14 @@ import pytest
 
 from agents.common.wal import SEGMENT_BYTES, segment_name
 from operations.pgbackrest import inspection
-from operations.procedures.restore.source import BackupSource, choose_path
-from pgha.procedures.restore.pitr import Archive, Backup
+from operations.procedures.restore.source import BackupSource, choose_path, read_tablespaces
+from pgha.errors import ClusterError
+from pgha.procedures.restore.pitr import Archive, Backup, skip_tablespaces
 from pgha.procedures.restore.targets import parse_target
 from tests.support import harness
 from tests.support.clusters import cluster_with
 
-OLD, NEW = "20260301-010000F", "20260302-010000F"
+OLD, NEW, LAST = "20260301-010000F", "20260302-010000F", "20260303-010000F"
 BACKUPS: Any = {
     "now": 300,
     "backups": [
@@ -66,8 +67,31 @@ def test_what_is_unknown_or_repaired_is_no_damage(found, earlier) -> None:
     assert chosen("latest", found, earlier) == (NEW, "")
 
 
-def test_a_damaged_backup_that_would_be_tried_second_is_named() -> None:
-    assert chosen("xid:734", {OLD: EMPTY})[1].startswith(f"backup {OLD} is damaged")
+def tried(damaged: list[str], unreadable: str = "") -> tuple[list[str], list[str]]:
+    """Return the backups in which a restore looks for a transaction, and those that it names."""
+    last = Backup(LAST, 250, 1, 1, 3 * SEGMENT_BYTES, 3 * SEGMENT_BYTES + 1)
+    backups: Any = {"now": 300, "backups": [*BACKUPS["backups"], last]}
+    facts = {
+        "RepositoryDamage": dict.fromkeys(damaged, EMPTY),
+        "BackupTablespaces": {label: [] for label in (OLD, NEW, LAST) if label != unreadable},
+    }
+    cluster, repository = cluster_with(), BackupSource("repository main", "pgbackrest", "pgha")
+    host = harness.FakeHost("pgbackrest", facts, cluster, harness.Outcome())
+    with harness._fake_pyinfra({}, cluster, host):
+        path, notes = choose_path(repository, parse_target("xid:734"), backups, ARCHIVE)
+        path = skip_tablespaces(path, read_tablespaces(repository, path))
+    return [backup.label for backup in path.backups], [note.split()[1] for note in notes]
+
+
+def test_an_older_damaged_backup_is_named_and_still_tried() -> None:
+    assert tried([OLD]) == ([LAST, NEW, OLD], [OLD])
+    assert tried([LAST, OLD]) == ([NEW, OLD], [LAST, OLD])
+
+
+def test_only_the_first_backup_must_be_readable() -> None:
+    assert tried([NEW], unreadable=NEW) == ([LAST, OLD], [NEW])
+    with pytest.raises(ClusterError, match=f"could not read backup {LAST}"):
+        tried([], unreadable=LAST)
 
 
 @pytest.mark.parametrize(
@@ -80,7 +104,7 @@ def test_a_damaged_backup_that_would_be_tried_second_is_named() -> None:
 )
 def test_later_backups_inherit_the_damage_of_what_they_build_on(damaged, cause, inherited) -> None:
     cluster, day = cluster_with(), NEW.removesuffix("F")
-    labels = [day + each for each in ("F", "F_1I", "F_2I", "F_3D", "F_4I")] + ["20260303-010000F"]
+    labels = [day + each for each in ("F", "F_1I", "F_2I", "F_3D", "F_4I")] + [LAST]
     facts = {"LastInspection": (1, {day + damaged: cause})}
     host = harness.FakeHost("pgbackrest", facts, cluster, harness.Outcome())
     with harness._fake_pyinfra({}, cluster, host):

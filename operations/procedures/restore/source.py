@@ -190,19 +190,21 @@ def choose_path(
         return path, []
     labels = (backup.label for backup in every)
     damage = inspection.known(run.cluster(), source.number, source.host, INSPECTION_SECONDS, labels)
-    label = next((backup.label for backup in path.backups if backup.label in damage), "")
-    if not label:
-        return path, []
-    intact = [backup for backup in every if backup.label not in damage]
-    if label == path.backups[0].label:  # an older one is only tried if the newer ones fail
+    intact, notes = [backup for backup in every if backup.label not in damage], list[str]()
+    if (label := path.backups[0].label) in damage:
         with suppress(ClusterError):
-            path = find_path(target, intact, archive, now)
-    problem = f"backup {label} is damaged: {damage[label]}"
-    if all(backup in intact for backup in path.backups):
-        return path, [f"{problem}; the last intact one, {path.backups[0].label}, is used instead"]
-    last = max(intact, key=lambda backup: backup.stop_time, default=None)
-    others = f"the last intact one is {last.label}" if last else "no other one is intact"
-    return path, [f"{problem}; the restore fails if it needs that part, and {others}"]
+            first = find_path(target, intact, archive, now).backups[0]
+            # Older ones stay: they are only tried if the target lies before the newer ones.
+            older = [backup for backup in every if backup.stop_time <= first.stop_time]
+            path = find_path(target, older, archive, now)
+            instead = f"the last intact one, {first.label}, is used instead"
+            notes.append(f"backup {label} is damaged: {damage[label]}; {instead}")
+    if label := next((backup.label for backup in path.backups if backup.label in damage), ""):
+        last = max(intact, key=lambda backup: backup.stop_time, default=None)
+        others = f"the last intact one is {last.label}" if last else "no other one is intact"
+        effect = f"the restore fails if it needs that part, and {others}"
+        notes.append(f"backup {label} is damaged: {damage[label]}; {effect}")
+    return path, notes
 
 
 def ignored(archive: Archive) -> list[str]:
@@ -251,14 +253,13 @@ def abandoned(target: Target, path: RecoveryPath, archive: Archive) -> list[str]
 
 
 def read_tablespaces(source: BackupSource, path: RecoveryPath) -> dict[str, list[str]]:
-    """Return the tablespaces in each backup of a path, by label."""
+    """Return the tablespaces in the backups of a path, by label. The first must be readable."""
     labels = [backup.label for backup in path.backups]
     tablespaces = source.read(BackupTablespaces, labels=labels) or {}
-    for label in labels:
-        if label not in tablespaces:
-            raise ClusterError(
-                f"pgBackRest on {source.host} could not read backup {label}",
-                f"Run `{source.command} --set={label} info` there. If the backup is"
-                ' damaged, see "Restore the cluster to a point in time" in docs/restore.md.',
-            )
+    if labels[0] not in tablespaces:
+        raise ClusterError(
+            f"pgBackRest on {source.host} could not read backup {labels[0]}",
+            f"Run `{source.command} --set={labels[0]} info` there. If the backup is"
+            ' damaged, see "Restore the cluster to a point in time" in docs/restore.md.',
+        )
     return tablespaces

@@ -279,9 +279,9 @@ def skip_tablespaces(path: RecoveryPath, tablespaces: Mapping[str, Sequence[str]
 
     pgBackRest restores a tablespace to its original directory, where it would overwrite live data.
 
-    + tablespaces: by backup label
+    + tablespaces: by backup label. A backup without an entry could not be read, and is left out
     """
-    backups = tuple(backup for backup in path.backups if not tablespaces[backup.label])
+    backups = tuple(backup for backup in path.backups if tablespaces.get(backup.label) == [])
     if not backups:
         label = path.backups[0].label
         raise ClusterError(
