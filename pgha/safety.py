@@ -3,7 +3,7 @@
 Each one raises `ClusterError` when the answer is unknown, instead of assuming the best case.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -182,6 +182,9 @@ class PatroniMember:
             return self.state == "in archive recovery"
         return self.state == ("running" if self.is_leader else "streaming")
 
+    def lags(self, mebibytes: int) -> bool:
+        return (self.lag or 0) > mebibytes << 20
+
 
 def leader(members: Sequence[PatroniMember]) -> PatroniMember | None:
     """Return the primary if it is running."""
@@ -255,7 +258,7 @@ def switchover_candidate(members: Sequence[PatroniMember]) -> PatroniMember:
 
 
 def plan_switchover(
-    members: Sequence[PatroniMember], candidate: str | None, max_lag_mib: int
+    members: Sequence[PatroniMember], candidate: str | None
 ) -> tuple[PatroniMember, PatroniMember]:
     """Return the old and the new primary; raises ClusterError unless all members are healthy.
 
@@ -263,7 +266,6 @@ def plan_switchover(
     left to acknowledge commits.
 
     + candidate: None for the replica with the least lag
-    + max_lag_mib: the lag that the new primary may have; writes wait until it has caught up
     """
     hint = "See `patronictl list`. `patronictl switchover` skips these checks."
     _refuse_dedicated(members, candidate)
@@ -283,11 +285,6 @@ def plan_switchover(
     new = switchover_candidate([m for m in members if candidate in (None, m.name)])
     if any(m.is_synchronous for m in members) and not new.is_synchronous:
         raise NotReady(f"{new.name} is not a synchronous standby yet and may lack commits", hint)
-    if (new.lag or 0) > max_lag_mib << 20:
-        lag = (new.lag or 0) >> 20
-        raise ClusterError(
-            f"{new.name} lags {lag} MiB behind, more than verify_max_lag_mib ({max_lag_mib})", hint
-        )
     return old, new
 
 
@@ -299,6 +296,13 @@ def without_copy(members: Sequence[PatroniMember], stopping: str, durability: st
         return ""
     effect = "wait" if durability == "strict" else "have no second copy"
     return f"While {stopping} is down, commits {effect}: no other replica is streaming"
+
+
+def can_spare(members: Sequence[PatroniMember], unhealthy: Collection[str]) -> bool:
+    """Return whether commits keep their second copy while the other members stop in turn."""
+    copies = promotable(members)
+    left = [member for member in copies if member.name not in unhealthy]
+    return leader(left) is not None and (left == copies or len(left) > 2)
 
 
 def plan_failover(members: Sequence[PatroniMember], candidate: str | None) -> PatroniMember:

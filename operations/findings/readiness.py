@@ -16,12 +16,13 @@ from operations.util import connection
 from operations.util.reading import read_if_up
 from operations.util.screen import tell
 from operations.util.wait import within
-from pgha.cluster import Node
+from pgha.cluster import Cluster, Node
 from pgha.diagnosis import readiness
 from pgha.diagnosis.readiness import NOT_RUN
 from pgha.errors import ClusterError
 from pgha.hosts import Host
 from pgha.safety import PatroniMember
+from pgha.text import size
 from pgha.tls import PATRONI_CURL, ServiceIdentity
 
 PATIENT_SECONDS = 15  # for a member that has just started
@@ -75,6 +76,18 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
         tell(f"Warning: {line}.")
     ready = [name for name in candidates if not found[name]] or [candidates[0]]
     return [name for name in ready if name not in doubts] or ready
+
+
+def require_caught_up(cluster: Cluster, candidate: PatroniMember) -> None:
+    """Refuse a candidate that lags. With the gate, it is only promoted when it has each commit."""
+    limit = cluster.verify.max_lag_mib
+    if not candidate.lags(limit):
+        return
+    lag = size(candidate.lag or 0)
+    problem = f"{candidate.name} lags {lag} behind, more than verify_max_lag_mib ({limit})"
+    if not cluster.has_gate:
+        raise ClusterError(problem, "Wait until it has caught up, or commits could be lost.")
+    guards.refuse(problem, "Writes would stop until it has caught up.")
 
 
 def _test(

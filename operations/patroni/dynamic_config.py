@@ -18,7 +18,7 @@ from facts.pgbouncer import Checkpoint
 from facts.postgresql import AlteredParameters
 from facts.services import LastError
 from facts.together import Request
-from operations import Commands, operation, pools, run
+from operations import Commands, guards, operation, pools, run
 from operations.findings import readiness
 from operations.patroni import failover_slots, next_start
 from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT, UNIT, wait_for_member
@@ -29,7 +29,14 @@ from operations.util.wait import Seen, look_at, retry, wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
 from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements
-from pgha.safety import PatroniMember, leader, next_restart, promotable, switchover_candidate
+from pgha.safety import (
+    PatroniMember,
+    can_spare,
+    leader,
+    next_restart,
+    promotable,
+    switchover_candidate,
+)
 from pgha.systems.logs import Cause
 from pgha.systems.platforms import Platform
 
@@ -140,6 +147,7 @@ def restart_pending(node: Node) -> Commands:
             refuse_or_skip("could not read the status of the members from Patroni", LOOK_HINT)
             return
         members, altered = due_restarts(node, members)
+        members = _without_spare(members)
         # A delayed replica cannot lower a parameter until it has replayed the primary's change.
         later = [m.name for m in members if m.is_delayed and m.only_lowers and m.name in restarted]
         step = next_restart(members, [name for name in run.active_hosts() if name not in later])
@@ -168,6 +176,17 @@ def restart_pending(node: Node) -> Commands:
         say(f"not restarting PostgreSQL for a parameter that ALTER SYSTEM has set: {text}")
     if not restarted:
         host.noop("nothing to restart")
+
+
+def _without_spare(members: list[PatroniMember]) -> list[PatroniMember]:
+    """Leave out the unhealthy members outside this run, if the user accepts that and it is safe."""
+    active = run.active_hosts()
+    unhealthy = [m.name for m in members if not m.is_healthy and m.name not in active]
+    is_due = any(member.pending_restart and member.name in active for member in members)
+    if is_due and unhealthy and can_spare(members, unhealthy):
+        guards.refuse(f"cannot restart PostgreSQL while {unhealthy[0]} is not healthy", LOOK_HINT)
+        run.absent.update(unhealthy)
+    return [member for member in members if member.name not in run.absent]
 
 
 def stopping(

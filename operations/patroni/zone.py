@@ -50,7 +50,8 @@ def move_primary(node: Node) -> Commands:
         look=lambda: look_at_members(cluster),
     )  # fmt: skip
     members = read_members(cluster) or []
-    old, new = plan_switchover(members, candidate(), cluster.verify.max_lag_mib)
+    old, new = plan_switchover(members, candidate())
+    readiness.require_caught_up(cluster, new)
     readiness.require(node, members, [new.name])
     progress = f"switching over from {old.name} to {new.name}"
     yield from stopping(node, old, members, progress, switchover_command(node, old.name, new.name))

@@ -154,6 +154,7 @@ def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands
     ready = readiness.require(node, members, [new.name, *others])
     if new.name not in ready:
         old, new = _plan(node, read_members(cluster) or [], ready[0])
+    readiness.require_caught_up(cluster, new)
     with pools.away_from(node, old, members, DRAIN_SECONDS, must_pause=True):
         say(f"switching over from {old.name} to {new.name}")
         request = _request()
@@ -258,21 +259,20 @@ def _is_first(cluster: Cluster) -> bool:
 
 def _is_possible(node: Node, members: Sequence[PatroniMember], candidate: str) -> bool:
     try:
-        _plan(node, members, candidate)
+        _, new = _plan(node, members, candidate)
     except ClusterError:
         return False
-    return True
+    return not new.lags(node.cluster.verify.max_lag_mib)
 
 
 def _plan(
     node: Node, members: Sequence[PatroniMember], candidate: str | None
 ) -> tuple[PatroniMember, PatroniMember]:
     """Return the old and the new primary; raises ClusterError if a switchover is not safe."""
-    max_lag = node.cluster.verify.max_lag_mib
-    old, new = plan_switchover(members, candidate, max_lag)
+    old, new = plan_switchover(members, candidate)
     ready = failover_slots.with_copies(node, members)
     if new not in ready and candidate is None and len(ready) > 1:
-        old, new = plan_switchover(members, switchover_candidate(ready).name, max_lag)
+        old, new = plan_switchover(members, switchover_candidate(ready).name)
     if new not in ready:
         raise NotReady(
             f"{new.name} does not have copies of all replication slots yet",

@@ -10,6 +10,7 @@ from pyinfra import host
 from pyinfra.api import StringCommand
 
 from operations import Commands, haproxy, operation, preflight, run
+from operations.findings import readiness
 from operations.patroni.dynamic_config import look_at_members, read_members
 from operations.patroni.members import LOOK_HINT
 from operations.util import connection
@@ -81,7 +82,8 @@ def _plan(cluster: Cluster, candidate: str | None) -> tuple[str, str]:
     members = [m for m in preflight.survey().members if m.is_leader or m.is_healthy]
     # A primary that hangs during its shutdown is "stopping".
     members = [replace(m, state="running") if m.is_leader else m for m in members]
-    old, new = plan_switchover(members, candidate, cluster.verify.max_lag_mib)
+    old, new = plan_switchover(members, candidate)
+    readiness.require_caught_up(cluster, new)
     run.absent.add(old.name)
     commits = "No acknowledged commit is" if cluster.has_gate else "Its last commits may be"
     warn(

@@ -15,6 +15,7 @@ SWITCHOVER, RESTORE = "switchover @fake/node3", "restore latest --confirm pgha"
 RESTART, REBOOT = "restart @fake/node3", "reboot @fake/node3 -y"
 UPGRADE, MAJOR = "upgrade -y", "upgrade --major 19 --confirm pgha"
 LOGICAL = {"postgresql_parameters": {"wal_level": "logical"}}
+ASYNC = {"settings": {"cluster_durability": "async"}}
 ALL = ("node1", "node2", "node3")
 
 
@@ -52,6 +53,9 @@ PREDICTIONS = [
     (SWITCHOVER, with_fault("start", "node2"), "node2 could not return"),
     (SWITCHOVER, with_fault("pools", "haproxy"), "could not pause the pools"),
     (SWITCHOVER, stopped("node1"), "node1 is not streaming"),
+    (SWITCHOVER, with_fault("lag", "node3"), "node3 lags"),
+    ("switchover", with_fault("lag", "node1", "node3"), "node1 lags"),
+    ("switchover", {"faults": {"node1": ["data"], "node3": ["gate"]}}, "node3 could not take over"),
     (RESTART, {"unstartable": ["node3"]}, "would not start again"),
     (RESTART, stopped("node1"), "node1 is stopped"),
     (REBOOT, {"unstartable": ["node3"]}, "would not start again"),
@@ -61,13 +65,16 @@ PREDICTIONS = [
     (REBOOT, with_fault("transaction", "node2"), "has been open for 900 s"),
     (REBOOT, {"down": ["node1"]}, "node1 is down"),
     (UPGRADE, with_fault("gate", "node1", "node3"), "could not take over"),
+    (UPGRADE, stopped("node1") | with_fault("dedicated", "node1"), "node1 is stopped"),
     ("switchover", {"faults": {"node1": ["gate"], "node3": ["lag"]}}, "node1 could not take over"),
     (MAJOR, {"unstartable": ["node3"]}, "would not start again"),
     (RESTORE, with_fault("space", "node1"), "a second copy"),
 ]
 # Going on could lose data.
 DANGERS = [
-    (SWITCHOVER, with_fault("lag", "node3"), "node3 lags"),
+    (SWITCHOVER, ASYNC | with_fault("lag", "node3"), "node3 lags"),
+    (f"{SWITCHOVER} --force", ASYNC | with_fault("lag", "node3"), "node3 lags"),
+    ("switchover", with_fault("data", "node1", "node3"), "could not take over (data)"),
     (SWITCHOVER, stopped("node3"), "node3 is not streaming"),
     (SWITCHOVER, {"has_quorum": False}, "no quorum"),
     (REBOOT, {"primary": ""}, "primary"),
@@ -77,6 +84,7 @@ DANGERS = [
     (UPGRADE, with_fault("etcd", "node1"), "is not healthy"),
     (MAJOR, with_fault("lag", "node3"), "node3 lags"),
     (MAJOR, stopped("node3"), "node3 is stopped"),
+    (MAJOR, stopped("node1") | with_fault("dedicated", "node1"), "node1 is stopped"),
 ]
 
 
@@ -86,10 +94,8 @@ def pgha(tmp_path, secrets_file):
 
     def run(line: str, state: dict[str, Any]):
         words = shlex.split(line)
-        settings = LOGICAL if words[0] == "switchover" else {}
-        return simulate_pgha(
-            *words, folder=tmp_path, settings=settings, updates=["patroni"], **state
-        )
+        state = {"settings": LOGICAL if words[0] == "switchover" else {}} | state
+        return simulate_pgha(*words, folder=tmp_path, updates=["patroni"], **state)
 
     return run
 
@@ -117,6 +123,12 @@ def test_a_danger_to_data_has_none(pgha, line, state, problem):
     assert run.code == 1
     assert problem in run.output
     assert "--anyway" not in run.output
+
+
+def test_the_override_chooses_no_candidate_without_data(pgha):
+    run = pgha("switchover --anyway", {"faults": {"node1": ["data"], "node3": ["gate"]}})
+    assert "to @fake/node3" in run.output
+    assert "to @fake/node1" not in run.output
 
 
 def test_a_reboot_fails_if_its_member_does_not_return(pgha):

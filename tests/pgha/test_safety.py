@@ -12,6 +12,7 @@ from pgha.safety import (
     EtcdLocal,
     EtcdMember,
     PatroniMember,
+    can_spare,
     etcd_start,
     leader,
     next_restart,
@@ -283,13 +284,12 @@ SYNCHRONOUS = PatroniMember("node3", "quorum_standby", "streaming", 1, 0)
         ([primary("node1"), replica("node2", lag=9), replica("node3")], None, "node3"),
         ([primary("node1"), replica("node2", lag=9), replica("node3")], "node2", "node2"),
         ([primary("node1"), replica("node2"), SYNCHRONOUS], None, "node3"),
-        ([primary("node1"), replica("node2", lag=16 << 20)], None, "node2"),
         ([primary("node1"), replica("node2", pending=True)], None, "node2"),
     ],
-    ids=["least_lag", "candidate", "synchronous_standby", "largest_allowed_lag", "pending_restart"],
+    ids=["least_lag", "candidate", "synchronous_standby", "pending_restart"],
 )
 def test_plan_switchover(members: list[PatroniMember], candidate: str | None, new: str) -> None:
-    assert [m.name for m in plan_switchover(members, candidate, 16)] == ["node1", new]
+    assert [m.name for m in plan_switchover(members, candidate)] == ["node1", new]
 
 
 @pytest.mark.parametrize(
@@ -305,17 +305,31 @@ def test_plan_switchover(members: list[PatroniMember], candidate: str | None, ne
         ([primary("node1"), replica("node2")], "node1", "node1 is already the primary"),
         ([primary("node1"), replica("node2"), SYNCHRONOUS], "node2",
          "node2 is not a synchronous standby yet"),
-        ([primary("node1"), replica("node2", lag=17 << 20)], None, "node2 lags 17 MiB"),
         ([primary("node1"), replica("node2", lag=None)], "node2", "no replica can take over"),
     ],
     ids=["no_answer", "no_primary", "primary_stopping", "no_replica", "another_member_down",
-         "unknown_candidate", "already_primary", "not_synchronous", "too_much_lag", "lag_unknown"],
+         "unknown_candidate", "already_primary", "not_synchronous", "lag_unknown"],
 )  # fmt: skip
 def test_plan_switchover_refuses(
     members: list[PatroniMember], candidate: str | None, problem: str
 ) -> None:
     with pytest.raises(ClusterError, match=problem):
-        plan_switchover(members, candidate, 16)
+        plan_switchover(members, candidate)
+
+
+def test_a_replica_lags_above_the_limit() -> None:
+    assert [replica("node2", lag=n << 20).lags(16) for n in (16, 17)] == [False, True]
+
+
+@pytest.mark.parametrize(
+    ("replicas", "unhealthy", "is_spare"),
+    [(2, ["node2"], False), (3, ["node2"], True), (3, ["node2", "node3"], False),
+     (4, ["node1"], False), (1, ["reports"], True), (2, ["reports", "node2"], False)],
+)  # fmt: skip
+def test_can_spare(replicas: int, unhealthy: list[str], is_spare: bool) -> None:
+    members = [primary("node1"), *(replica(f"node{2 + number}") for number in range(replicas))]
+    members.append(PatroniMember("reports", "replica", "streaming", purpose="reports"))
+    assert can_spare(members, unhealthy) == is_spare
 
 
 @pytest.mark.parametrize(

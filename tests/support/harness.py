@@ -52,7 +52,7 @@ from operations import firewall, pools
 from operations.findings import readiness
 from operations.packages.dnf import IMPORT_KEY
 from operations.procedures import switchover
-from operations.run import print_reports
+from operations.run import absent, print_reports
 from operations.ssh_trust import logins
 from operations.util import files as config_files
 from operations.util.files import Directory, File
@@ -290,6 +290,7 @@ def _fake_pyinfra(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> 
         patches.enter_context(patch.object(config_files, "read", _recording_wanted_files(here)))
         patches.enter_context(patch("pgha.secrets.scram.os.urandom", lambda size: b"s" * size))
         patches.callback(DOWN.clear)
+        patches.callback(absent.clear)
         firewall._untried().update(case.get("untried", []))
         logins._untried().update(case.get("untried", []))
         vars(switchover._request()).update(case.get("requested", {}))

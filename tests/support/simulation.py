@@ -142,15 +142,16 @@ class Simulation:
     def _member(self, name: str) -> PatroniMember:
         member = PatroniMember(PREFIX + name, "quorum_standby", "streaming", 1, 0)
         member = replace(member, address=ADDRESSES[name], replayed=int(name[-1]))
-        member = replace(member, is_paused=self.is_paused)
+        purpose = "reports" if self.has(name, "dedicated") else ""
+        member = replace(member, is_paused=self.is_paused, purpose=purpose)
         if name in (*self.down, *self.stopped):
             return PatroniMember(PREFIX + name, "replica", "unreachable")
         if name in self.states:
             return replace(member, role="replica", state=self.states[name])
-        if self.has(name, "lag"):
-            return replace(member, lag=1 << 40)
         if name == self.primary:
             return replace(member, role="leader", state="running", replayed=None)
+        if self.has(name, "lag"):
+            return replace(member, lag=1 << 40)
         alone = replace(member, role="replica", state="in archive recovery")
         return member if self.primary else alone
 

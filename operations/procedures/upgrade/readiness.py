@@ -1,5 +1,7 @@
 """Whether the cluster can do without one of its hosts for a while."""
 
+from collections.abc import Collection
+
 from pyinfra import host
 
 from facts.etcd import EtcdVotes
@@ -14,14 +16,14 @@ from operations.util.run_state import per_run
 from operations.util.wait import Seen, wait_until
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
-from pgha.safety import PatroniMember, leader, promotable
+from pgha.safety import PatroniMember, can_spare, leader, promotable, would_lose_quorum
 from pgha.tasks import command, option
 from pgha.text import size
 
 NO_PRIMARY = "no primary is running"
 
 accepted = per_run(set[tuple[str, str]])
-"""The problems with which a reboot has begun, by host and kind. It does not wait for their end."""
+"""The problems with which this run has begun, by host and kind. It does not wait for their end."""
 
 
 def require_ready(node: Node, action: str, rebooting: str = "") -> str:
@@ -29,7 +31,7 @@ def require_ready(node: Node, action: str, rebooting: str = "") -> str:
 
     + action: what is refused, such as "upgrade"
     + rebooting: the only host that stops. Its own problems are no obstacle, since its reboot may
-      end them. An upgrade stops each member in turn, so it would leave one copy of the data.
+      end them.
     """
     members = read_members(node.cluster)
     hint = (
@@ -38,8 +40,9 @@ def require_ready(node: Node, action: str, rebooting: str = "") -> str:
     )
     if not (primary := leader(members)):
         raise ClusterError(f"cannot {action}: {NO_PRIMARY}", hint)
-    for (name, kind), problem in _problems(node.cluster, members).items():
-        if not rebooting:
+    problems = _problems(node.cluster, members)
+    for (name, kind), problem in problems.items():
+        if not (rebooting or _has_reserve(node.cluster, members, problems)):
             raise ClusterError(f"cannot {action}: {problem}", hint)
         if name != rebooting:
             guards.refuse(f"cannot {action}: {problem}", hint)
@@ -48,6 +51,17 @@ def require_ready(node: Node, action: str, rebooting: str = "") -> str:
             run.absent.add(name)
     _refuse_long_work(node, action)
     return primary.name
+
+
+def _has_reserve(
+    cluster: Cluster, members: list[PatroniMember], problems: Collection[tuple[str, str]]
+) -> bool:
+    """Return whether an upgrade can stop each host in turn. A major one needs every member."""
+    voters = len(cluster.etcd_members)
+    lost_votes = [name for name, kind in problems if kind == "etcd"]
+    if run.options().major or (lost_votes and would_lose_quorum(voters, voters - len(lost_votes))):
+        return False
+    return can_spare(members, [name for name, kind in problems if kind != "etcd"])
 
 
 def expect_healthy(name: str) -> None:
@@ -98,7 +112,7 @@ def _problems(cluster: Cluster, members: list[PatroniMember]) -> dict[tuple[str,
     """Return why no host may stop now, by host and kind."""
     found = {(m.name, "state"): f"{m.name} is {m.state}" for m in members if not m.is_healthy}
     for replica in (m for m in promotable(members) if m.is_healthy and not m.is_leader):
-        if (replica.lag or 0) > cluster.verify.max_lag_mib << 20:
+        if replica.lags(cluster.verify.max_lag_mib):
             found[replica.name, "lag"] = f"{replica.name} lags {size(replica.lag or 0)} behind"
         # If another replica stopped now, commits would wait for Patroni to choose this one.
         if not replica.is_synchronous and cluster.general.durability != "async":

@@ -73,15 +73,15 @@ def test_only_a_replica_gets_a_purpose():
 
 
 def test_the_preferred_zone_comes_after_the_commits():
-    assert safety.plan_switchover(MEMBERS, None, 16)[1].name == "node3"
+    assert safety.plan_switchover(MEMBERS, None)[1].name == "node3"
     behind = [*MEMBERS[:2], replace(MEMBERS[2], role="replica")]
-    assert safety.plan_switchover(behind, None, 16)[1].name == "node2"
+    assert safety.plan_switchover(behind, None)[1].name == "node2"
     assert safety.plan_failover(MEMBERS[1:], None).name == "node2"
 
 
 def test_a_dedicated_replica_is_no_candidate():
     with pytest.raises(ClusterError, match="never promoted"):
-        safety.plan_switchover(MEMBERS, "node4", 16)
+        safety.plan_switchover(MEMBERS, "node4")
     with pytest.raises(ClusterError, match="never promoted"):
         safety.plan_failover(MEMBERS[1:], "node4")
 
