@@ -1,11 +1,14 @@
 """Neither a check nor a guard complains about a healthy cluster with Debian's extensions.
 
 The packages come from the hosts' own list, a sample at a time. Each extension gets a database.
+PGHA_RELEASE tests an earlier commit.
 """
 
 import json
+import os
 import re
 import shlex
+import sys
 from collections import defaultdict
 
 import pytest
@@ -15,6 +18,7 @@ from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import Folder
 from tests.e2e.support.sampling import sample
+from tests.testbed import control
 from tests.testbed.hosts import STATE
 
 pytestmark = pytest.mark.long
@@ -63,6 +67,8 @@ BASE = {
 }
 BAD = ("warning", "failed")
 COMPLAINT = re.compile("could not|would not|unknown")
+# Not the archive command, which gets a signal when Patroni stops the old primary.
+CRASH = re.compile(r"\(PID \d+\) was terminated by signal|terminating any other active server")
 # These refuse to be loaded, or crash the server, in ways that are harmless with all others.
 DELICATE = ("age", "pgtt", "pldebugger", "plpgsql-check")
 SNAKEOIL = f"postgresql-{VERSION}-snakeoil"  # it needs ClamAV's signatures from the internet
@@ -111,6 +117,10 @@ def folder() -> Folder:
     states.enter_bare(True, PGHA_SHARED="1")
     folder = Folder(STATE / bed.NAME / "extensions")
     folder.create()
+    program = folder.path / "pgha"
+    program.write_text(f'#!/bin/sh\nexec {sys.executable} {control.product()}/pgha_cli "$@"\n')
+    program.chmod(0o755)
+    folder.environment["PATH"] = f"{folder.path}:{os.environ['PATH']}"
     folder.configure(
         packages_source="distribution", postgresql_version=VERSION, postgresql_parameters=BASE
     )
@@ -139,7 +149,7 @@ def test_a_deploy_restarts_the_members_with_the_libraries(folder: Folder) -> Non
 def test_no_check_complains(folder: Folder) -> None:
     assert complaints(folder) == []
     for node in NODES:
-        assert "terminated by signal" not in folder.run(f"pgha logs {node} --lines 5000")
+        assert not CRASH.search(folder.run(f"pgha logs {node} --lines 5000"))
 
 
 @pytest.mark.parametrize("command", ["restart node1", "switchover", "drift"])
