@@ -15,6 +15,7 @@ from facts import Fact
 from facts.each_database import EachDatabase
 from pgha.postgres import session
 from pgha.postgres.requirements import DataNeeds
+from pgha.procedures import adopt
 
 T = TypeVar("T")
 # A condition for a row of pg_authid, and the options of ALTER ROLE that make it true.
@@ -224,6 +225,50 @@ SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
     @override
     def command(self, psql: str, port: int, roles: Sequence[str] = ()) -> StringCommand:
         return self.psql(psql, port, roles=",".join(roles))
+
+
+class RoleAdditions(RoleLimits):
+    """Return the statements that take from roles what a person has added; none on a replica.
+
+    They log in to the database postgres, so what they have in other databases stays. So do their
+    timeouts and logging, the members of `monitoring`, and privileges that give no access alone.
+    Nothing is taken while an adoption can be undone, since the old services may need it.
+    """
+
+    query = f"""
+WITH own AS (SELECT * FROM pg_roles WHERE rolname = ANY (string_to_array(:'roles', ','))),
+shared AS (SELECT * FROM pg_database WHERE datname = 'postgres'),
+object (kind, name, part, acl) AS (
+    SELECT 'TABLE', oid::regclass::text, NULL, relacl FROM pg_class
+    UNION ALL SELECT 'TABLE', attrelid::regclass::text, '(' || quote_ident(attname) || ')', attacl
+        FROM pg_attribute WHERE attacl IS NOT NULL AND NOT attisdropped
+    UNION ALL SELECT 'ROUTINE', oid::regprocedure::text, NULL, proacl FROM pg_proc
+        WHERE proacl IS NOT NULL
+    UNION ALL SELECT 'SCHEMA', quote_ident(nspname), NULL, nspacl FROM pg_namespace
+    UNION ALL SELECT 'DATABASE', 'postgres', NULL, datacl FROM shared
+    UNION ALL SELECT 'PARAMETER', quote_ident(parname), NULL, paracl FROM pg_parameter_acl),
+kept (rolname, name) AS (
+    SELECT 'rewind_user', unnest(ARRAY{REWIND_FUNCTIONS})::regprocedure::text
+    UNION VALUES ('pgbouncer', 'pgbouncer.verifier(text)'), ('monitoring', 'pg_monitor')
+    UNION SELECT rolname, 'pg_use_reserved_connections' FROM own)
+SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
+    SELECT format('REVOKE %s %s ON %s %s FROM %I CASCADE;',
+        privilege_type, part, kind, name, rolname)
+    FROM object, aclexplode(acl) JOIN own ON own.oid = grantee
+    WHERE grantee <> grantor AND privilege_type NOT IN ('CONNECT', 'USAGE')
+    AND (rolname, name) NOT IN (TABLE kept)
+    UNION SELECT format('REVOKE %s FROM %s %s CASCADE;', roleid::regrole, member::regrole,
+        (SELECT 'GRANTED BY ' || quote_ident(rolname) FROM pg_roles WHERE oid = grantor))
+    FROM pg_auth_members, own WHERE (own.oid = roleid AND rolname <> 'monitoring')
+    OR (own.oid = member AND (rolname, roleid::regrole::text) NOT IN (TABLE kept))
+    UNION SELECT format('ALTER ROLE %I %s RESET %I;', rolname, 'IN DATABASE ' || datname, name)
+    FROM own JOIN pg_db_role_setting ON setrole = own.oid
+    LEFT JOIN shared ON shared.oid = setdatabase,
+    unnest(setconfig) entry, split_part(entry, '=', 1) name
+    WHERE setdatabase IN (0, shared.oid) AND name !~ '_timeout$|^log_|^pgaudit[.]'
+) AS statements (statement)
+WHERE NOT pg_is_in_recovery() AND pg_stat_file('{adopt.DIRECTORY}', true) IS NULL
+"""  # noqa: S608
 
 
 class RestartParameters(Query[list[str] | None]):

@@ -2,7 +2,7 @@
 
 from pyinfra import host
 
-from facts.postgresql import RoleLimits
+from facts.postgresql import RoleAdditions, RoleLimits
 from facts.together import Request
 from operations import Commands, operation, postgresql
 from operations.pgbouncer import USER
@@ -14,12 +14,13 @@ ROLES = [*postgresql.SYSTEM_ROLES, USER]
 
 @operation("Restore the privileges of the cluster's own roles")
 def exempt_roles(node: Node) -> Commands:
-    """Exempt these roles from limits, and grant them what a failover needs. Only the primary acts.
+    """Give these roles what a failover needs, and no more. Only the primary acts.
 
-    A backup needs one session for hours, and an idle one while it copies files.
+    They are exempt from limits: a backup needs one session for hours, and an idle one while it
+    copies files.
     """
-    fact, arguments = request(node)
-    statements = read(fact, **arguments)
+    answers = (read(fact, **arguments) for fact, arguments in requests(node))
+    statements = [statement for answer in answers for statement in answer or ()]
     if statements:
         # The replicas may need these privileges before they can confirm a commit.
         yield postgresql.sql(node, ["SET synchronous_commit = local;", *statements])
@@ -27,6 +28,11 @@ def exempt_roles(node: Node) -> Commands:
         host.noop("nothing to change")
 
 
-def request(node: Node) -> Request:
-    """Return the fact that `exempt_roles` reads."""
-    return RoleLimits, {**node.server, "roles": ROLES}
+def requests(node: Node) -> list[Request]:
+    """Return the facts that `exempt_roles` reads."""
+    services = [role for role in ROLES if role != "postgres"]
+    services += ["monitoring"] if node.cluster.monitors else []
+    return [
+        (RoleAdditions, {**node.server, "roles": services}),
+        (RoleLimits, {**node.server, "roles": ROLES}),
+    ]

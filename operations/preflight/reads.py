@@ -84,7 +84,7 @@ def _of_postgresql(node: Node) -> list[Request]:
         (PatroniCluster, rest_api),
         (PatroniConfig, rest_api),
         dynamic_config.applied_request(node),
-        limits.request(node),
+        *limits.requests(node),
         (HostHardware, {"path": cluster.postgresql.wal_dir or cluster.postgresql.data_dir}),
         (AccessRules, {"data_dir": cluster.postgresql.data_dir}),
     ]

@@ -23,6 +23,9 @@ def test_drift_names_manual_changes_and_a_deploy_repairs_its_own_objects(cluster
         primary,
         """REVOKE USAGE ON SCHEMA pgbouncer FROM pgbouncer;
         DROP OWNED BY rewind_user; DROP ROLE rewind_user; ALTER ROLE replicator NOLOGIN SUPERUSER;
+        GRANT pg_read_all_data TO pgbouncer; GRANT pgbouncer TO app WITH ADMIN TRUE;
+        GRANT ALL ON pg_authid TO pgbouncer; ALTER ROLE pgbouncer SET search_path = public;
+        GRANT pgbouncer TO replicator GRANTED BY app;
         SELECT pg_terminate_backend(pid) FROM pg_stat_replication""",
     )
     with checks.broken(primary, f"echo temp_file_limit=1GB >>{file}", f"sed -i '$d' {file}"):
@@ -35,6 +38,7 @@ def test_drift_names_manual_changes_and_a_deploy_repairs_its_own_objects(cluster
         }
     bed.deploy()
     assert drift() == {}
+    assert bed.sql(primary, "SELECT has_table_privilege('pgbouncer', 'pg_authid', 'SELECT')") == "f"
     with bed.connect(bed.POOLED) as connection:
         connection.execute("SELECT")
 

@@ -1,20 +1,27 @@
 """Manual changes on a real PostgreSQL. Its catalogs list the cases, and pg_dumpall judges."""
 
 import json
-from collections.abc import Iterator
+import re
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import pytest
 
-from facts.postgresql import FileParameters, MonitoringRole, PoolerAccess, Query, RoleLimits
+from facts.postgresql import (
+    FileParameters,
+    MonitoringRole,
+    PoolerAccess,
+)
 from operations import pgbouncer, postgresql
 from operations.checks import drift
 from operations.monitoring import exporters
 from operations.patroni import limits
 from pgha.cluster import Node
+from pgha.procedures import adopt
 from tests.support import harness
 from tests.support.clusters import cluster_with
 from tests.support.local_postgres import Server, needs_postgres, running_server
+from tests.support.rendered import text_of
 
 pytestmark = [pytest.mark.slow, needs_postgres]
 CHANGES = """
@@ -29,7 +36,13 @@ SELECT format('ALTER ROLE %I %s%s', rolname, CASE WHEN value = 'true' THEN 'NO' 
 FROM role, jsonb_each(to_jsonb(role)) WHERE jsonb_typeof(value) = 'boolean'
 UNION SELECT format(statement, rolname) FROM role, unnest(ARRAY[
     'ALTER ROLE %I CONNECTION LIMIT 1', 'ALTER ROLE %I VALID UNTIL ''2020-01-01''',
-    'DROP OWNED BY %1$I; DROP ROLE %1$I']) statement
+    'DROP OWNED BY %1$I; DROP ROLE %1$I', 'GRANT pg_read_server_files TO %I', 'GRANT app TO %I',
+    'GRANT ALL ON pg_authid TO %I WITH GRANT OPTION', 'GRANT SELECT (passwd) ON pg_shadow TO %I',
+    'GRANT ALL ON FUNCTION pg_reload_conf TO %I', 'GRANT CREATE ON SCHEMA public TO %I',
+    'GRANT ALL ON DATABASE postgres TO %I', 'GRANT ALL ON PARAMETER a.b TO %I',
+    'ALTER ROLE %I SET search_path = a, b', 'ALTER ROLE %I SET a.b = ''c=d''',
+    'ALTER ROLE %I IN DATABASE postgres SET role = app']) statement
+UNION SELECT format('GRANT %I TO app', rolname) FROM role WHERE rolname <> 'monitoring'
 UNION SELECT format('REVOKE %s FROM %I', roleid::regrole, rolname)
 FROM pg_auth_members JOIN role ON member = role.oid
 UNION SELECT format('REVOKE ALL ON %s %s FROM %I', type, identity, rolname)
@@ -46,8 +59,24 @@ ORDER BY 1
 """
 
 
-def ask(server: Server, fact: type[Query[Any]]) -> Any:
-    return json.loads(server.sql(f"\\set roles {','.join(limits.ROLES)}\n{fact.query}"))
+# What the manual allows, and what these roles cannot use themselves.
+KEPT = """
+ALTER ROLE replicator SET statement_timeout = '1h'; ALTER ROLE monitoring SET log_statement = none;
+ALTER ROLE postgres SET work_mem = '1GB'; GRANT monitoring TO app;
+GRANT USAGE ON SCHEMA public TO monitoring;
+CREATE TABLE own (); ALTER TABLE own OWNER TO monitoring; GRANT SELECT ON own TO app;
+CREATE DATABASE shop; GRANT ALL ON DATABASE shop TO replicator;
+ALTER ROLE replicator IN DATABASE shop SET work_mem = '1GB';
+\\connect shop
+CREATE TABLE orders (); GRANT SELECT ON orders TO replicator;
+"""
+
+
+def ask(server: Server, fact: Any, roles: Sequence[str] = ()) -> Any:
+    query = fact.query.replace(adopt.DIRECTORY, str(server.home / "adopt"))
+    return json.loads(
+        server.sql(f"SET search_path = pg_catalog;\n\\set roles {','.join(roles)}\n{query}")
+    )
 
 
 def steps(server: Server) -> Iterator[list[str]]:
@@ -55,7 +84,11 @@ def steps(server: Server) -> Iterator[list[str]]:
     roles = server.sql("SELECT rolname FROM pg_roles").split()
     yield [statement for name, statement in postgresql.CREATE.items() if name not in roles]
     yield [] if pgbouncer.is_granted(ask(server, PoolerAccess)) else [*pgbouncer.ACCESS]
-    yield ask(server, RoleLimits)
+    cluster = cluster_with(monitoring_networks=["10.9.0.0/24"])
+    node = Node(cluster, cluster.host("node1"), harness.PLATFORMS["debian"], cores=2)
+    yield [
+        each for fact, given in limits.requests(node) for each in ask(server, fact, given["roles"])
+    ]
     yield [] if ask(server, MonitoringRole)["exists"] else [*exporters.CREATE_ROLE]
 
 
@@ -80,6 +113,40 @@ def test_a_deploy_notices_and_repairs_each_change_of_its_own_objects() -> None:
             assert deploy(server), change
             assert dump(server) == intact, change
         assert not deploy(server)
+
+
+def test_a_deploy_keeps_what_is_the_users_own() -> None:
+    with running_server() as server:
+        server.sql("CREATE ROLE app")
+        deploy(server)
+        server.sql(KEPT)
+        assert not deploy(server)
+
+
+def test_an_undone_adoption_returns_the_roles_as_they_were() -> None:
+    script = text_of("debian", "node1", adopt.SCRIPT)
+    (save,) = re.findall(r"(?s)roles.sql\" <<'SQL'\n(.*?)\nSQL\n", script)
+    with running_server() as server:
+        server.sql("""
+            ALTER ROLE postgres PASSWORD 'old'; CREATE ROLE app;
+            CREATE ROLE replicator LOGIN SUPERUSER NOINHERIT PASSWORD 'it''s' CONNECTION LIMIT 5;
+            CREATE ROLE monitoring CREATEDB BYPASSRLS IN ROLE app, pg_monitor;
+            ALTER ROLE monitoring VALID UNTIL '2099-01-01';
+            SET password_encryption = md5; CREATE ROLE pgbouncer LOGIN CREATEROLE PASSWORD 'old';
+            GRANT SELECT ON pg_shadow TO pgbouncer; ALTER ROLE pgbouncer SET search_path = a, b;
+        """)
+        before, statements = dump(server), server.sql(save)
+        (server.home / "adopt").mkdir()
+        deploy(server)
+        server.sql("ALTER ROLE postgres PASSWORD 'new'; CREATE ROLE pgha LOGIN PASSWORD 'new'")
+        assert before - dump(server)
+        server.run("pg_ctl", "stop", "-D", server.data)
+        single = ["--single", "-D", str(server.data), "-c", "exit_on_error=on", "postgres"]
+        server.run("postgres", *single, stdin=f"{statements}\n")
+        server.start()
+        assert before - dump(server) == set()
+        new = "SELECT rolcanlogin, rolinherit, rolpassword FROM pg_authid WHERE rolname = 'pgha'"
+        assert server.sql(new) == "f|t|"
 
 
 def test_a_parameter_that_differs_between_members_is_named_with_its_file() -> None:

@@ -1,3 +1,4 @@
 facts:
+  RoleAdditions: []
   RoleLimits: []
 noop: nothing to change
