@@ -68,6 +68,7 @@ def test_a_run_with_limit_changes_only_its_hosts() -> None:
 
 
 def test_all_checks_pass() -> None:
+    states.wait_for_first_checks()
     assert SHOP.run("pgha check").rstrip().endswith("checks passed, skipped: virtual_ip")
 
 

@@ -185,13 +185,17 @@ def enter(state: State) -> None:
     state.wait()
 
 
-def _settle() -> None:
-    """Wait for the first checks of the backups: a shutdown would record them as failed."""
+def wait_for_first_checks() -> None:
+    """Wait for the checks of the backups that a first deploy starts. They have a low priority."""
     jobs = "systemctl list-jobs --no-legend 'pgha-*'"
     bed.wait_until(
         "the end of the first checks", lambda: not any(bed.on(host, jobs) for host in bed.HOSTS),
         deadlines.DEPLOY,
     )  # fmt: skip
+
+
+def _settle() -> None:
+    wait_for_first_checks()  # a shutdown would record them as failed
     with ThreadPoolExecutor() as pool:  # the primary stops last, so that it stays the primary
         [*pool.map(lambda host: bed.on(host, BEFORE_SNAPSHOT, check=False), bed.HOSTS)]
 
