@@ -14,7 +14,7 @@ from operations.util.run_state import per_run
 from pgha import tasks
 from pgha.cluster import Cluster, Node
 from pgha.deploy.record import settings
-from pgha.inventory import project_folder
+from pgha.inventory import project_files
 
 REMINDER = (
     "The steps in your deploy.py have not run, so they may have left an old connection_url() or\n"
@@ -54,7 +54,7 @@ def remind(cluster: Cluster, has_lost_proxy: bool = False) -> None:
 
 
 def _are_left_out() -> bool:
-    return not tasks.own_script and project_folder.may_connect_clients(Path.cwd())
+    return not tasks.own_script and project_files.may_connect_clients(Path.cwd())
 
 
 def _has_new_secrets() -> bool:

@@ -21,7 +21,7 @@ from operations.util import connection, inventories, manual, other_site
 from operations.util.errors import report_errors
 from operations.util.run_state import per_run
 from operations.util.screen import clear, current, terminal
-from pgha import PROJECT
+from pgha import PROJECT, secrets
 from pgha import tasks as table
 from pgha.cluster import Cluster, Node
 from pgha.errors import ClusterError
@@ -37,7 +37,12 @@ DEPLOY = str(PROJECT / "deploy.py")
 SCRIPTS = (Path(DEPLOY), PROJECT / "verify.py", *PROJECT.glob("day2/*.py"))
 INTERRUPTED = 130  # the exit status after Ctrl-C
 OPTIONS = {*Options.model_fields}
-LASTING = {"restarts", "max_transaction_seconds"}  # these options can also be settings
+LASTING = {"restarts", "max_transaction_seconds"}  # no project would use these for its own text
+# The values of these options are names, such as those of hosts or passwords.
+NAMING = {
+    "phases", "replaced_hosts", "new_data", "drop", "rotate", "candidate", "secrets", "role",
+    "secret", "confirm", "reboot_host", "repository", "database",
+}  # fmt: skip
 
 # The phases in their order, and the groups whose hosts take part in each.
 PHASES = {
@@ -220,25 +225,41 @@ def settings_folders() -> list[Path]:
 
 @report_errors()
 def options() -> Options:
-    """Return the options that `--data` or a script gives to this run.
-
-    Their names are ordinary words, such as `role`, which a project may use for its own data.
-    """
-    usable = {name for each in tasks() for name in each.options.split()} or OPTIONS
+    """Return the options that `--data`, a script or the settings give to this run."""
     data = {name: host.data.get(name) for name in OPTIONS}
-    valid = {name for name in usable if is_option(name, data[name])}
-    for name in (usable & LASTING) - {*valid, *_data()}:
-        if isinstance(data[name], str | bool):  # the value may be the user's own
-            hint = f"Use {Options.model_fields[name].description}."
-            raise ClusterError(f"the setting {name} has an invalid value", hint)
-    if not (table.own_script or table.has_own_commands):  # one of our scripts, with pyinfra
-        return read_options({name: data[name] for name in OPTIONS & {*valid, *_data()}})
-    values = {name: data[name] for name in valid & LASTING}
+    if not tasks():  # a user's copy of one of our scripts, which may need any option
+        valid = {name for name in OPTIONS if is_option(name, data[name]) or name in _data()}
+        return read_options({name: data[name] for name in valid})
+    usable = {name for each in tasks() for name in each.options.split()}
+    values = {name: data[name] for name in usable if _is_meant(name, data[name])}
     if not table.own_script or len(tasks()) > 1:
         values |= host.get_deploy_data()  # of `local.include` in one of our scripts
     values |= inventory.get_override_data()
     names = usable if table.own_script else OPTIONS
     return read_options({name: values.get(name) for name in names})
+
+
+def _is_meant(name: str, value: object) -> bool:
+    """Return whether data is an option. A project may use the same word, such as `repository`."""
+    if value is None or name in _data():
+        return False
+    if is_option(name, value):
+        return name not in NAMING or _names_something(str(value))
+    if name in LASTING and isinstance(value, str | bool):  # the message must not show the value
+        hint = f"Use {Options.model_fields[name].description}."
+        raise ClusterError(f"the setting {name} has an invalid value", hint)
+    return False
+
+
+def _names_something(text: str) -> bool:
+    """Return whether a text has the name of a part of the cluster, even a misspelled one."""
+    own = cluster()
+    names = ["all", own.general.name, *PHASES, *secrets.NAMES]
+    names += [*own.postgresql.roles, *own.postgresql.databases]
+    names += [each.name for each in own.hosts]
+    names += [each.name for each in own.pgbackrest.all_repositories]
+    words = text.replace(",", " ").split()
+    return any(difflib.get_close_matches(word, names, cutoff=0.8) for word in words)
 
 
 # --- the hosts --------------------------------------------------------------------------------

@@ -151,9 +151,10 @@ def refuse_foreign(is_new: bool) -> None:
         os.environ.get(f"PGHA_{name.upper()}") or name in inventory.get_override_data()
         for name in store.SETTINGS
     )
-    use = sharing.Use(
-        run.cluster(), load_secrets(), secrets_source(), run.inventory_file(), is_chosen
-    )
+    file, source = run.inventory_file(), secrets_source()
+    groups = {**inventory.group_data, "all": inventory.get_data()}
+    neighbors = sharing.neighbors(file, source, groups) if file.suffix and not is_chosen else []
+    use = sharing.Use(run.cluster(), load_secrets(), source, file, neighbors)
     if is_new:
         use.refuse_new_cluster()
     if run.options().rotates:

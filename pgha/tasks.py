@@ -74,6 +74,11 @@ class Task:
     site: Literal["any", "writing", "single"] = "any"
     backup: Literal["spares", "warns", "plans", "waits"] = "warns"
 
+    @property
+    def writes_settings(self) -> bool:
+        """A change of roles writes none, so a doubt about the settings does not stop it."""
+        return self.locks and not self.name.startswith(("switchover", "failover", "reboot", "site"))
+
     def obstacles(self, present: State) -> State:
         """Return which of the present states prevent this task."""
         allowed = self.runs_in | self.finishes

@@ -13,11 +13,13 @@ from pyinfra.api import Config
 from pyinfra.context import ctx_config
 
 from pgha.errors import ClusterError
-from pgha.inventory import project_folder, user_files
+from pgha.inventory import project_files, project_folder, user_files
 
 VARIABLE = "PGHA_CLUSTER"
 # A config.py that imports nothing else cannot change what the inventory or the settings see.
 WITHOUT_EFFECT = {"pyinfra", "pyinfra_pgha", "getpass"}
+
+_imported_by_config: set[str] = set()
 
 
 def find_inventory(given: str | None) -> Path:
@@ -34,19 +36,37 @@ def find_inventory(given: str | None) -> Path:
 
 @cache
 def prepare_environment(inventory: Path) -> bool:
-    """Run the project's config.py if the settings may depend on it. Return False if it fails."""
+    """Run the project's config.py. Return False if it fails and the settings may depend on it."""
     folder = project_folder.of(inventory)
     config = folder / "config.py"
-    if project_folder.is_configured(folder) and project_folder.imports(config) - WITHOUT_EFFECT:
-        try:
-            with chdir(folder), ctx_config.use(Config()):
-                runpy.run_path(str(config))
-        except Exception as error:  # what only own steps need must not prevent a failover
-            click.echo(f"Warning: {user_files.mistake(config, error).problem}", err=True)
-            return False
-        finally:
-            sys.modules.pop("pyinfra_pgha.configure", None)  # a deploy imports it again
+    if not (
+        project_files.is_configured(folder) and project_files.packages(config) - WITHOUT_EFFECT
+    ):
+        return True
+    before = {*sys.modules}
+    try:
+        with chdir(folder), ctx_config.use(Config()):
+            runpy.run_path(str(config))
+    except Exception as error:  # what only own steps need must not prevent a failover
+        click.echo(f"Warning: {user_files.mistake(config, error).problem}", err=True)
+        # Files that import nothing cannot see what config.py would have set up.
+        return not project_files.packages(inventory, *user_files.settings(inventory))
+    finally:
+        new = {*sys.modules} - before
+        _imported_by_config.update(name for name in new if _is_in(folder, name))
     return True
+
+
+def _is_in(folder: Path, module: str) -> bool:
+    """Return whether a module is a file of a project, and not one of its virtual environment."""
+    top = module.partition(".")[0]
+    return (folder / top).is_dir() or (folder / f"{top}.py").is_file()
+
+
+def forget_modules() -> None:
+    """Let config.py run its imports again when pyinfra reads it, since these may configure that."""
+    for name in (*_imported_by_config, "pyinfra_pgha.configure"):
+        sys.modules.pop(name, None)
 
 
 def full_name(inventory: Path, name: str) -> str:

@@ -11,7 +11,7 @@ import click
 
 from operations.util import files
 from pgha.errors import ClusterError
-from pgha.inventory import project_folder
+from pgha.inventory import project_files
 from pgha.inventory.examples import BACKUP, CLUSTER, DATABASE, HAPROXY
 from pgha.secrets import git
 from pgha.settings.literals import wrapped
@@ -80,10 +80,10 @@ def _is_complete(folder: Path, target: str) -> bool:
     match target:
         case "deploy.py":
             return path.is_file() and (
-                project_folder.mentions_call(path) or project_folder.is_configured(folder)
+                project_files.imports_call(path) or project_files.is_configured(folder)
             )
         case "config.py":
-            return project_folder.is_configured(folder)
+            return project_files.is_configured(folder)
         case ".gitignore":
             is_exposed = git.would_commit(folder / "secrets.yml")
             if is_exposed is None:  # not a repository yet

@@ -4,7 +4,6 @@ Its log goes to a file. The terminal gets the current phase, the result, and the
 """
 
 import os
-import re
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
@@ -20,19 +19,11 @@ from operations.util.errors import original
 from operations.util.screen import Screen
 from pgha import tasks
 from pgha.errors import ClusterError
-from pgha.inventory import project_folder, user_files
+from pgha.inventory import project_files, project_folder, user_files
 from pgha_cli import PROJECT, ending, folder, log
 from pyinfra_pgha import modules, project
 
 WITH_OWN_STEPS = ("deploy.py", "day2/drift.py")
-# These change the cluster, but write no settings to it, so a doubt about those does not stop them.
-WITHOUT_SETTINGS = (
-    "day2/switchover.py",
-    "day2/failover.py",
-    "day2/reboot.py",
-    "day2/site_switch.py",
-    "day2/site_promote.py",
-)
 
 
 def run(
@@ -85,12 +76,10 @@ def _script_and_config(inventory: Path, script: str, has_own_steps: bool) -> lis
     """Return pyinfra's arguments for both. By default, it reads the project's config.py."""
     root = project_folder.of(inventory)
     modules.separate(root)
-    applies_settings = tasks.of_script(script, {}).locks and script not in WITHOUT_SETTINGS
-    if applies_settings or script in WITH_OWN_STEPS:
-        project_folder.refuse_ambiguous(inventory)
     if has_own_steps and script in WITH_OWN_STEPS and _is_project(root):
+        folder.forget_modules()
         return [project.FOR_PGHA if script == "deploy.py" else str(PROJECT / script)]
-    if not folder.prepare_environment(inventory) and applies_settings:
+    if not folder.prepare_environment(inventory) and tasks.of_script(script, {}).writes_settings:
         raise ClusterError(
             f"{root / 'config.py'} has failed, and the settings may depend on it",
             "Correct the error above. This command would write the settings to the hosts.",
@@ -101,11 +90,13 @@ def _script_and_config(inventory: Path, script: str, has_own_steps: bool) -> lis
 def _is_project(root: Path) -> bool:
     """Return whether a folder has a deploy.py that may call pgha; refuse one without config.py."""
     script = root / "deploy.py"
-    if not script.is_file() or (root / "operations" / "preflight").exists():  # a checkout
+    if not script.is_file() or project_files.is_checkout(root):
         return False
     user_files.check_file(script)
-    is_configured = project_folder.is_configured(root)
-    if not (project_folder.mentions_call(script) or (is_configured and _runs_other_files(script))):
+    is_configured = project_files.is_configured(root)
+    if not (
+        project_files.imports_call(script) or (is_configured and project_files.may_call(script))
+    ):
         cause = "does not call deploy_cluster()" if is_configured else "has no config.py for pgha"
         click.echo(f"{script} {cause}, so it is left out", err=True)
         return False
@@ -113,13 +104,6 @@ def _is_project(root: Path) -> bool:
     if not is_configured:
         raise click.ClickException(project.NO_CONFIGURATION)
     return True
-
-
-def _runs_other_files(script: Path) -> bool:
-    others = project_folder.imports(script) - {"pyinfra", *sys.stdlib_module_names}
-    return bool(
-        others or re.search(rb"include|import_|__import|exec|run_path", script.read_bytes())
-    )
 
 
 def _cause(error: click.ClickException) -> ClusterError:

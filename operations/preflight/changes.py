@@ -18,6 +18,7 @@ from pgha.cluster import Node
 from pgha.deploy import record
 from pgha.deploy.record import MOVE_HINT, Record
 from pgha.errors import ClusterError
+from pgha.inventory import project_files, project_folder
 from pgha.secrets import Secrets, store
 from pgha.settings import EFFECTS
 from pgha.systems.sizing import Hardware, settled, smallest
@@ -62,22 +63,42 @@ def _require_settings(node: Node, applied: Record) -> None:
     """Refuse to take a cluster back to the defaults because this run has not found its settings."""
     members = (inventory.get_host(each.name) for each in node.cluster.hosts)
     given = {name for each in members for name in inventories.data_of(each)}
-    folders = run.settings_folders()
-    has_files = any(each.is_file() or any(each.glob("*.py")) for each in folders)
-    if has_files and not given.isdisjoint({*EFFECTS, *store.SETTINGS}):
-        return
     wanted = record.settings(node.cluster)
     if applied.version != record.version():  # its default parameters may have been others
         del wanted["postgresql_parameters"]
-    lost = [name for name, value in applied.settings.items() if value != wanted.get(name, value)]
-    if names := some(name for name in lost if name not in given):
+    changed = [name for name, value in applied.settings.items() if value != wanted.get(name, value)]
+    lost = [name for name in changed if name not in given]
+    if not lost:
+        return
+    _refuse_unread_settings(lost)
+    folders = run.settings_folders()
+    has_files = any(each.is_file() or any(each.glob("*.py")) for each in folders)
+    if not has_files or given.isdisjoint({*EFFECTS, *store.SETTINGS}):
         cause = "pyinfra reads group_data/ only for an inventory that is a file"
         if folders:
             cause = f"there are no settings in {listed([*map(str, folders)])}"
         raise ClusterError(
-            f"the cluster was deployed with other values of {names}, but {cause}",
+            f"the cluster was deployed with other values of {some(lost)}, but {cause}",
             "Run this in the project's folder, and with an inventory file. To return to a default,"
             " set that value.",
+        )
+
+
+def _refuse_unread_settings(lost: list[str]) -> None:
+    """Refuse to drop settings that a run in the folder of a project above may have applied."""
+    file = run.inventory_file()
+    if not (file.suffix and run.task().writes_settings):
+        return
+    folder = project_folder.unread_settings(file)
+    if folder is None or folder.resolve() in run.settings_folders():
+        return
+    text = "\n".join(map(project_files.text_of, folder.glob("*.py")))
+    if names := some(name for name in lost if name in text):
+        raise ClusterError(
+            f"the cluster was deployed with other values of {names}, but this run has not read"
+            f" {folder}",
+            f"If the settings there apply, rename {file.name}, for example to"
+            f" {file.resolve().parent.name}.py. To return to a default, set that value.",
         )
 
 

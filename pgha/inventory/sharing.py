@@ -2,14 +2,17 @@
 
 The name of the CA begins with that of the cluster that has created it, in every release. So the
 secrets know their cluster wherever they are stored, and their format stays the same.
+
+They do not know which other clusters use them. So a source also counts as shared if another
+inventory in the same folder gets it.
 """
 
-import ast
 import os
 import re
-from collections.abc import Iterator
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from cryptography import x509
 
@@ -17,34 +20,34 @@ from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.hosts import GROUPS
 from pgha.inventory.examples import CLUSTER
+from pgha.inventory.project_files import text_of
 from pgha.secrets import Secrets, store
 from pgha.secrets.store import Source
 from pgha.text import listed
 
 CA_NAME = re.compile(r"CN=(\S+) CA \d{4}-\d\d-\d\d [0-9a-f]{8}")
-SEPARATE = 'See "Separate two clusters" in docs/many-clusters.md.'
-PLACES = ("secrets_file", "secrets_command")
+SEPARATE = 'See "Separate two clusters" in docs/pyinfra.md.'
+SCRIPT = re.compile(r"pyinfra\.operations|deploy_cluster|get_group")
+# In an inventory: a statement that may have data of the cluster, and a source that it names.
+STATEMENT = re.compile(rf"(?m)^(?:_\w*|all|{'|'.join(GROUPS)})\b.*(?:\n+[ \t)\]}}#].*)*")
+PLACE = re.compile(r"""(?m)^[^#\n]*\b(secrets_file|secrets_command)["']? ?[:=] ?(["'])(.+?)\2""")
 
 
 @dataclass(frozen=True)
 class Use:
-    """A cluster and the secrets that a run has found for it.
-
-    + is_chosen: the environment or the command line has named their source
-    """
+    """A cluster, the secrets that a run has found for it, and the `neighbors` that get them."""
 
     cluster: Cluster
     secrets: Secrets
     source: Source
     inventory: Path
-    is_chosen: bool
+    neighbors: list[str]
 
     def refuse_new_cluster(self) -> None:
-        others = [] if self._owner() or self.inventory.stem == "inventory" else self._neighbors()
         if owner := self._stranger():
             problem = f"belongs to the cluster {owner}"
-        elif others:
-            problem = f"may have the secrets of {listed(others)}"
+        elif self.neighbors and not self._owner() and self.inventory.stem != "inventory":
+            problem = f"may have the secrets of {listed(self.neighbors)}"
         else:
             return
         raise ClusterError(
@@ -55,43 +58,21 @@ class Use:
         )
 
     def refuse_rotation(self) -> None:
-        if not self.source.is_writable:
-            return
-        others = self._neighbors()
-        if others and self._is_computed():
-            raise ClusterError(f"cannot rotate: {self._doubt(others)}", self._remedy())
-        if self._owner() and not self._is_copy():
-            others = others or [f"the cluster {self._owner()}"]
-        if others:
+        others = self.neighbors
+        if not others and self._owner() and not self._is_copy():
+            others = [f"the cluster {self._owner()}"]
+        if others and self.source.is_writable:
             raise ClusterError(
                 f"cannot rotate: {self.source.name} also has the secrets of {listed(others)}",
                 SEPARATE,
             )
 
     def warning(self) -> str:
-        others = self._neighbors()
-        if others and self._is_computed():
-            return f"{self._doubt(others)}. {self._remedy()}"
-        if others:
+        if others := self.neighbors:
             return f"this cluster shares {self.source.name} with {listed(others)}. {SEPARATE}"
         if owner := self._stranger():
             return f"this cluster has the CA of the cluster {owner}. {SEPARATE}"
         return ""
-
-    def _doubt(self, others: list[str]) -> str:
-        return (
-            f"{self._setting()} is computed, so {self.source.name} may also have the secrets of"
-            f" {listed(others)}"
-        )
-
-    def _remedy(self) -> str:
-        return (
-            f"If it does not, set {self._setting()} to plain text in"
-            f" group_data/{self.inventory.name}. If it does: {SEPARATE}"
-        )
-
-    def _setting(self) -> str:
-        return "secrets_command" if self.source.command else "secrets_file"
 
     def _owner(self) -> str:
         """Return the cluster that has created the CA, unless it is this one or unknown."""
@@ -110,86 +91,51 @@ class Use:
 
     def _is_copy(self) -> bool:
         """Return whether the source is in this inventory's folder, or named after this cluster."""
-        is_beside = self.source.path.resolve().parent == self.inventory.parent.resolve()
-        is_named = self._is_named(self.cluster.general.name) or self._is_named(self.inventory.stem)
-        return is_named or (is_beside and not self.source.command)
-
-    def _is_named(self, name: str) -> bool:
-        place = self.source.command or os.path.relpath(self.source.path, self.inventory.parent)
-        return bool(re.search(rf"(?<![a-z0-9]){re.escape(name)}(?![a-z0-9])", place))
-
-    def _is_computed(self) -> bool:
-        return not self._is_source_of(self.inventory)
-
-    def _is_source_of(self, inventory: Path) -> bool:
-        """Return whether the text of an inventory and its settings leads to this run's source."""
-        other = store.source({}, _settings(inventory), inventory.parent, inventory.stem)
-        is_same_path = other.path.resolve() == self.source.path.resolve()
-        return is_same_path and other.command == self.source.command
-
-    def _neighbors(self) -> list[str]:
-        """Return the other inventories in this one's folder that get the same source.
-
-        They are only read as text: to run one may need the credentials of another environment.
-        """
-        own = self.inventory
-        if self.is_chosen or own.suffix != ".py":
-            return []
-        imported = re.findall(r"^(?:from|import) (?:\w*\.)*(\w+)", _text(own), re.MULTILINE)
-        files = (each for each in own.parent.glob("*.py") if each.stem not in (own.stem, *imported))
-        # The same expression may give the same source, unless it has put this inventory's name in.
-        is_open = self._is_computed() and not self._is_named(own.stem)
-        return sorted(
-            each.name
-            for each in files
-            if _is_inventory(_text(each))
-            and (self._is_source_of(each) or (is_open and _settings(each) == _settings(own)))
-        )
+        folder = self.inventory.parent
+        if not self.source.command and self.source.path.resolve().parent == folder.resolve():
+            return True
+        place = self.source.command or os.path.relpath(self.source.path, folder)
+        return _has_word(place, self.cluster.general.name) or _has_word(place, self.inventory.stem)
 
 
-def _is_inventory(text: str) -> bool:
-    is_script = re.search(r"pyinfra\.operations|deploy_cluster|get_group", text)
-    return bool(CLUSTER.search(text) and not is_script)
+def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the other inventories in the folder of this one that get the same source.
+
+    They are not run, since that may need the credentials of another environment.
+
+    + groups: the data of each group. Each run also reads group_data/NAME.py of the other NAME.py.
+    """
+    common = {name: groups["all"].get(name) for name in store.SETTINGS}
+    if not _is_for_all(str(common["secrets_command"] or common["secrets_file"]), own):
+        common = {}
+    imported = re.findall(r"(?m)^(?:from|import) (?:\w*\.)*(\w+)", text_of(own))
+    names = []
+    for path in sorted(own.parent.glob("*.py")):
+        text = text_of(path)
+        if path.stem in (own.stem, *imported) or SCRIPT.search(text) or not CLUSTER.search(text):
+            continue
+        settings = {**common, **groups.get(path.stem, {}), **_places(text)}
+        other = store.source({}, settings, own.parent, path.stem)
+        if (other.command, other.path.resolve()) == (source.command, source.path.resolve()):
+            names.append(path.name)
+    return names
 
 
-def _settings(inventory: Path) -> dict[str, str]:
-    """Return the PLACES that are set for an inventory. A computed one has its code as the value."""
-    folders = (Path("group_data"), inventory.parent / "group_data")
-    files = [folder / name for name in ("all.py", inventory.name) for folder in folders]
-    return {
-        name: str(value.value or "") if isinstance(value, ast.Constant) else ast.unparse(value)
-        for path in (*files, inventory)
-        for name, value in _assignments(path)
-        if name in PLACES
-    }
+def _is_for_all(place: str, own: Path) -> bool:
+    """Return whether a value of the group `all` is also the one that other inventories get.
+
+    It is not if this inventory sets it, or if the settings compute it from this inventory's name.
+    """
+    files = (folder / "group_data/all.py" for folder in (Path(), own.parent))
+    if any(place in text_of(each) for each in files):
+        return True
+    return not (_has_word(place, own.stem) or place in text_of(own))
 
 
-def _assignments(path: Path) -> Iterator[tuple[object, ast.expr]]:
-    """Yield the variables of a file, and the data that may be for the cluster's hosts."""
-    try:
-        tree = ast.parse(_text(path))
-    except (SyntaxError, ValueError):  # its own run reports that
-        return
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
-            targets = node.targets if isinstance(node, ast.Assign) else [node.target]
-            for name in map(ast.unparse, targets):
-                yield name, node.value
-                if name in ("all", *GROUPS) or name.startswith("_"):
-                    yield from _data(node.value)
+def _places(inventory: str) -> dict[str, str]:
+    statements = "\n".join(STATEMENT.findall(inventory))
+    return {name: value for name, _, value in PLACE.findall(statements)}
 
 
-def _data(value: ast.expr) -> Iterator[tuple[object, ast.expr]]:
-    for node in ast.walk(value):
-        if isinstance(node, ast.keyword):
-            yield node.arg, node.value
-        elif isinstance(node, ast.Dict):
-            pairs = zip(node.keys, node.values, strict=True)
-            yield from ((key.value, item) for key, item in pairs if isinstance(key, ast.Constant))
-
-
-def _text(path: Path) -> str:
-    try:
-        return path.read_text(errors="replace")
-    except OSError:
-        return ""
+def _has_word(text: str, word: str) -> bool:
+    return bool(re.search(rf"(?<![a-z0-9]){re.escape(word)}(?![a-z0-9])", text))

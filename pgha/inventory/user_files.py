@@ -21,10 +21,14 @@ def check(inventory: Path) -> None:
 
 def check_files(inventory: Path) -> None:
     if inventory.is_file():  # pyinfra also accepts names of hosts
-        folders = {inventory.parent.absolute(), project_folder.of(inventory)}
-        settings = (path for each in folders for path in each.glob("group_data/*.py"))
-        for path in (inventory, *sorted(settings)):
+        for path in (inventory, *settings(inventory)):
             check_file(path)
+
+
+def settings(inventory: Path) -> list[Path]:
+    """Return the files in group_data/ that a run of an inventory reads."""
+    folders = {inventory.parent.absolute(), project_folder.of(inventory)}
+    return sorted(path for each in folders for path in each.glob("group_data/*.py"))
 
 
 def check_hosts(inventory: Path) -> None:

@@ -19,6 +19,7 @@ from pgha.secrets import NAMES, REPOSITORIES, SHORTEST, Secrets, check_repositor
 
 SETTINGS = ("secrets_file", "secrets_command", "secrets_store_command")
 DEFAULT_FILE = "secrets.yml"
+OWN_KEY = re.compile(rf"(?m)^(ca_key|{REPOSITORIES}):".encode())
 # Seconds that a secrets command may take. The user may have to touch a security key.
 COMMAND_TIMEOUT = 120
 LONGEST_QUOTE = 200
@@ -73,14 +74,17 @@ def source(
         if file := values.get(file_name):
             return Source("", _relative(parent / str(file)))
     # Each inventory in a folder gets its own file. Earlier releases had one for all of them.
-    own, common = directory / file_of(name), directory / DEFAULT_FILE
-    is_own = os.path.lexists(own) or (name != "inventory" and not os.path.lexists(common))
-    return Source("", _relative(own if is_own else common))
+    own, common = directory / f"secrets-{name}.yml", directory / DEFAULT_FILE
+    is_first = name != "inventory" and not os.path.lexists(common)
+    return Source("", _relative(own if is_first or _has_secrets(own) else common))
 
 
-def file_of(inventory: str) -> str:
-    """Return the name of the secrets file that no other inventory in the same folder uses."""
-    return f"secrets-{inventory}.yml"
+def _has_secrets(path: Path) -> bool:
+    """Return whether a file is pgha's. A project may have its own file with such a name."""
+    try:
+        return bool(OWN_KEY.search(path.read_bytes()))
+    except OSError:  # if it exists, reading it reports the reason
+        return os.path.lexists(path)
 
 
 def _command(values: Mapping[str, Any], name: str) -> str:

@@ -2,7 +2,9 @@
 
 import pytest
 
-from pgha.inventory import project_folder
+from pgha.inventory import project_files, project_folder
+from pgha.secrets import store
+from pgha_cli import folder
 from tests.pyinfra_pgha.projects import APP, CALL, CONFIG_LINE, HEAD, PASSWORD, assert_refused
 from tests.support.clusters import ROOT
 
@@ -67,22 +69,56 @@ def test_the_folder_of_an_earlier_release_is_no_part_of_the_project_above(tmp_pa
     assert project_folder.of(tmp_path / "wiki/inventory.py") == tmp_path / "wiki"
 
 
-@pytest.mark.parametrize("is_part", [True, False])
-def test_a_folder_that_may_need_the_settings_above_it_is_not_deployed(project, is_part):
-    inventory = "staging/inventory.py"
-    move_inventory(project, inventory)
-    project.write("inventory.py", (project.path / inventory).read_text())
+@pytest.fixture
+def nested(project):
+    """A cluster's folder that may or may not need the settings of the project above it."""
+    move_inventory(project, "staging/inventory.py")
+    project.write("inventory.py", (project.path / "staging/inventory.py").read_text())
     project.write("group_data/all.py", f"{SETTINGS}print('read the root')")
     project.write("staging/group_data/all.py", "cluster_name = 'pgha'")
+    return project
+
+
+def test_a_nested_folder_keeps_its_own_settings(nested):
+    run = nested.pgha(CALL, "-c", "staging", "deploy", "-y", f"--{QUICK}")
+    assert (run.code, "read the root" in run.stdout) == (0, False), run.output
+
+
+def test_a_nested_folder_does_not_drop_the_settings_of_the_project_above(nested):
+    nested.deployed_with(haproxy_rw_port=5555)
     words = ("deploy", "-y", f"--{QUICK}")
-    assert_refused(project.pgha(CALL, "-c", inventory, *words), "cannot tell whether the settings")
-    assert project.pgha(CALL, "-c", inventory, "status").code == 0
-    if is_part:
-        inventory = str((project.path / inventory).rename(project.path / "staging/staging.py"))
-    else:
-        project.write("staging/config.py", CONFIG_LINE)
-    run = project.pgha(CALL, "-c", inventory, *words)
-    assert (run.code, "read the root" in run.stdout) == (0, is_part), run.output
+    run = nested.pgha(CALL, "-c", "staging", *words)
+    assert_refused(run, f"this run has not read {nested.path}/group_data")
+    for others in (["status"], ["switchover", "-y"]):
+        assert nested.pgha(CALL, "-c", "staging", *others).code == 0
+    (nested.path / "staging/inventory.py").rename(nested.path / "staging/staging.py")
+    run = nested.pgha(CALL, "-c", "staging/staging.py", *words)
+    assert (run.code, "read the root" in run.stdout) == (0, True), run.output
+
+
+def test_another_module_can_have_the_line_for_config_py(project):
+    project.write("config.py", "import common.setup")
+    project.write("common/setup.py", CONFIG_LINE)
+    assert_deployed(project.pyinfra(CALL + APP, "-y", f"--data={QUICK}"))
+    (project.path / "env").unlink()
+    assert_deployed(project.pgha(CALL + APP, "deploy", "-y", f"--{QUICK}", "--exclude=haproxy"))
+    assert (project.path / "env").exists()
+
+
+@pytest.mark.parametrize("words", ["pyinfra inventory.py deploy.py -y", "pgha deploy -y"])
+def test_the_settings_can_have_options(project, words):
+    project.write("deploy.py", HEAD + CALL)
+    project.write("group_data/all.py", "phases = 'firewall,sytem'")
+    assert_refused(project.run(*words.split()), "Did you mean system?")
+    project.write("group_data/all.py", "rotate = 'app'")
+    assert_deployed(project.run(*words.split()))
+    assert store.read_file(project.path / "secrets.yml").role("app") != PASSWORD
+
+
+def test_a_failure_of_config_py_does_not_matter_to_files_that_import_nothing(tmp_path):
+    (tmp_path / "config.py").write_text(f"import os\nos.environ['NOT_SET']\n{CONFIG_LINE}")
+    (tmp_path / "inventory.py").write_text("postgres = ['10.0.0.1']")
+    assert folder.prepare_environment(tmp_path / "inventory.py")
 
 
 def test_no_settings_are_applied_after_config_py_has_failed(project):
@@ -164,6 +200,8 @@ OWN_DATA = {
     "role": ["db"],
     "roles": ["db"],
     "force": "yes",
+    "drop": "sk_live_X",
+    "secret": "sk_live_X",
     "candidate": "sk_live_X",
     "ip_address": "10.1.1.1",
     "zones": ["example.com"],
@@ -219,6 +257,7 @@ def test_a_project_may_have_a_function_of_the_same_name(project):
 STEPS = f"{HEAD}def database():\n    {CALL}def web():\n    server.shell('touch ran')\n"
 CALLS = {
     "computed include": "from os import path\nlocal.include(path.join('tasks', 'call.py'))\n",
+    "computed file": "name = 'call'\nlocal.include(f'tasks/{name}.py')\n",
     "relative import": "from tasks import database\ndatabase()\n",
     "computed name": "getattr(__import__('pyinfra_pgha'), 'deploy_' + 'cluster')()\n",
 }
@@ -247,11 +286,43 @@ def test_the_call_works_wherever_python_makes_it(with_tasks, name):
     assert_deployed(with_tasks.pgha(CALLS[name], "deploy", "-y", f"--{QUICK}"))
 
 
-def test_pgha_does_not_run_a_script_that_cannot_make_the_call(project):
-    project.write("deploy.py", "from pyinfra import local\nlocal.shell('touch ran')\n")
-    run = project.run("pgha", "plan", "--phases=firewall")
+UNRELATED = {
+    "alone": "",
+    "library": "import yaml",
+    "module": "from web import steps",
+    "include": "local.include('web/steps.py')",
+    "joined include": "from os import path\nlocal.include(path.join('web', 'steps.py'))",
+    "only the URL": "from pyinfra_pgha import connection_url",
+}
+
+
+@pytest.mark.parametrize("name", UNRELATED)
+def test_pgha_does_not_run_a_script_that_cannot_make_the_call(with_tasks, name):
+    with_tasks.write("web/steps.py", "")
+    script = f"from pyinfra import local\nlocal.shell('touch ran')\n{UNRELATED[name]}"
+    with_tasks.write("deploy.py", script)
+    run = with_tasks.run("pgha", "plan", "--phases=firewall")
     assert (run.code, "so it is left out" in run.stderr) == (0, True)
-    assert not (project.path / "ran").exists()
+    assert not (with_tasks.path / "ran").exists()
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        "from tasks import database",
+        "from os import path\nlocal.include(path.join('tasks', 'call.py'))",
+        "local.include(host.data.task)",
+        "import company",
+    ],
+)
+def test_pgha_finds_an_indirect_call(with_tasks, tmp_path_factory, monkeypatch, script):
+    libraries = tmp_path_factory.mktemp("libraries")
+    (libraries / "company").mkdir()
+    (libraries / "company/database.py").write_text(HEAD)
+    monkeypatch.syspath_prepend(libraries)
+    with_tasks.write("deploy.py", script)
+    path = with_tasks.path / "deploy.py"
+    assert project_files.imports_call(path) or project_files.may_call(path)
 
 
 def test_the_command_line_can_name_the_function(project):

@@ -26,6 +26,7 @@ pytestmark = pytest.mark.slow
 )
 def test_a_command_ends_with_the_reminder(project, command, steps, is_due, monkeypatch):
     monkeypatch.setenv("PGHA_GROUPS", '{"haproxy2": ["haproxy"]}')
+    project.write("tasks/web.py", "from pyinfra_pgha import connection_url")
     names = "ca_certificate, connection_url, " if steps == APP else ""
     project.write("deploy.py", f"from pyinfra_pgha import {names}deploy_cluster\n{CALL}{steps}")
     run = project.run("pgha", *command.split(), "-y")

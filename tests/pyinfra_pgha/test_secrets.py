@@ -187,9 +187,22 @@ def test_a_computed_source_is_rotated_if_it_is_known_to_be_apart(environments):
         return deploy(environments, "production", *ROTATE)
 
     assert rotate("production").code == 0
-    assert_refused(rotate("prod"), "set secrets_file to plain text in group_data/production.py")
-    environments.write("group_data/production.py", "secrets_file = '../prod/secrets.yml'")
+    assert_refused(rotate("prod"), "also has the secrets of staging.py")
+    environments.write("group_data/staging.py", "secrets_file = '../stage/secrets.yml'")
     assert rotate("prod").code == 0
+
+
+def test_settings_that_a_neighbor_imports_count(environments):
+    environments.write("common.py", "secrets_file = '../old.yml'")
+    for name in ("staging", "production"):
+        environments.write(f"group_data/{name}.py", "from common import *")
+    assert_refused(deploy(environments, "production", *ROTATE), "also has the secrets of staging")
+
+
+def test_a_file_of_the_project_with_a_similar_name_is_left_alone(tmp_path):
+    (tmp_path / "secrets.yml").touch()
+    (tmp_path / "secrets-production.yml").write_text("stripe: sk_live_X")
+    assert store.source({}, {}, tmp_path, "production").path == tmp_path / "secrets.yml"
 
 
 def test_only_a_copy_of_the_secrets_of_another_cluster_is_rotated(project):
