@@ -138,11 +138,29 @@ def test_enter_does_not_continue_a_rotation_without_the_first_member(project: Pa
     assert (secrets(project), bed.on("pgbackrest", files)) == (before, on_host)
 
 
-def test_a_rotation_of_staging_leaves_production_alone(project: Path) -> None:
+def test_pgha_does_not_continue_without_the_first_member_either(project: Path) -> None:
+    script = project / "deploy.py"
+    script.write_text(FILES["fail.py"] + FILES["deploy.py"])
+    try:
+        output = run(f"! yes '' | pgha -c {STAGING} deploy 2>&1", project)
+    finally:
+        script.write_text(FILES["deploy.py"])
+    assert "node1" in output
+    assert "certificates" not in output
+
+
+@pytest.mark.parametrize(
+    ("command", "file"),
+    [
+        (f"pgha -c {STAGING} rotate passwords -y", "secrets-staging"),
+        (f"pyinfra {PRODUCTION} deploy.py -y --data rotate=all", "secrets-production"),
+    ],
+)
+def test_a_rotation_leaves_the_other_cluster_alone(project: Path, command: str, file: str) -> None:
     before = secrets(project)
-    run(f"pgha -c {STAGING} rotate passwords -y", project)
+    run(command, project)
     changed = {name for name, text in secrets(project).items() if text != before[name]}
-    assert changed == {"secrets-staging"}
+    assert changed == {file}
     for each in (STAGING, PRODUCTION):
         assert "matches its settings" in run(f"pgha -c {each} drift", project)
 
