@@ -1,6 +1,5 @@
-"""What replaces functions of pyinfra. tests/operations/test_patches.py tests each."""
+"""What replaces functions of pyinfra. See test_patches.py and test_over_ssh.py in tests/."""
 
-import socket
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -8,7 +7,7 @@ from functools import cache, partial
 from inspect import Traceback
 from traceback import walk_stack
 from types import FrameType
-from typing import IO, Any, get_type_hints
+from typing import Any, get_type_hints
 
 from gevent.hub import Hub
 from paramiko import SSHClient
@@ -24,7 +23,7 @@ from pyinfra.connectors.util import (
 )
 from pyinfra.context import ctx_inventory, ctx_state
 
-from operations.internals.transport import ThroughSsh
+from operations.internals.transport import Master, ThroughSsh
 from pgha.errors import ClusterError
 
 # The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
@@ -36,7 +35,6 @@ ASKPASS = (
     """ (umask 077; printf '#!/bin/sh\\nexec printenv P\\n' >"$SUDO_ASKPASS.$$") &&"""
     ' chmod u+x "$SUDO_ASKPASS.$$" && mv "$SUDO_ASKPASS.$$" "$SUDO_ASKPASS"; fi; exec sudo -A -p P'
 )
-CHECKING = "ssh_strict_host_key_checking"
 PROMPTED = "prompted_sudo_password"
 # The global arguments that pyinfra applies to the command that sudo runs.
 INSIDE_SUDO = {
@@ -95,19 +93,19 @@ def report_closed_connections() -> None:
         setattr(SSHConnector, name, reporting()(getattr(SSHConnector, name)))
 
 
-def log_in_with_ssh(start: Callable[[Host], tuple[socket.socket, IO[bytes]] | None]) -> None:
-    """Send pyinfra's commands through a master of ssh. If there is none, paramiko logs in."""
+def log_in_with_ssh(start: Callable[[Host], Master | dict[str, str]]) -> None:
+    """Send pyinfra's commands through a master of ssh. Without one, paramiko gets further data."""
     log_in_with_paramiko = SSHConnector._connect
 
     def connect(self: Any) -> None:
-        if master := start(self.host):
+        login = start(self.host)
+        if isinstance(login, Master):
             self.client = SSHClient()
-            self.client._transport = ThroughSsh(*master)
+            self.client._transport = ThroughSsh(login.control, login.lifeline)
             if self.data["ssh_forward_agent"]:  # sshd keeps it for all later commands
                 self.client._transport.open_session().request_forward_agent(None)
         else:
-            # paramiko overlooks many lines of known_hosts, and would take a changed key for new.
-            self.data[CHECKING] = self.host.data.get(CHECKING) or "yes"
+            self.data.update(login)
             log_in_with_paramiko(self)
 
     SSHConnector._connect = connect  # type: ignore[method-assign]

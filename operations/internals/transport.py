@@ -1,9 +1,10 @@
 """The connection below a host of pyinfra: paramiko's client, and its way through ssh."""
 
+import re
 import socket
 import struct
 from contextlib import suppress
-from typing import IO, Any
+from typing import IO, Any, NamedTuple
 
 from gevent.lock import RLock
 from paramiko import Message, SSHException, Transport
@@ -18,6 +19,13 @@ ERRORS = (SSHException, OSError, EOFError)
 MUX_HELLO = struct.pack(">II", 0x00000001, 4)
 MUX_PROXY = struct.pack(">II", 0x1000000F, 0)
 NO_PADDING = b"\0"
+
+
+class Master(NamedTuple):
+    """A master of ssh: its socket, and a pipe that keeps it running."""
+
+    control: socket.socket
+    lifeline: IO[bytes]
 
 
 def is_ssh(host: Host) -> bool:
@@ -37,6 +45,11 @@ def of(host: Host) -> Transport | None:
 def forget(host: Host) -> None:
     """Let the next `host.connect` log in again. To pyinfra, a lost connection still looks open."""
     host.connected = False
+
+
+def reason(error: str) -> str:
+    """Return why a login has failed, without the words that pyinfra puts around that."""
+    return re.sub(r"^Could not connect \((?:\[Errno \w+\] )?(.*)\)$", r"\1", error)
 
 
 def output_of(transport: Transport, command: str) -> str:

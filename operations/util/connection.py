@@ -4,7 +4,6 @@ Firewalls and NAT forget idle connections, and a command on such a connection ne
 """
 
 import os
-import re
 from collections.abc import Callable, Collection
 from getpass import getpass
 from typing import Any, TypeVar
@@ -57,7 +56,7 @@ def _protect_sudo_passwords() -> None:
 
 
 def give_up(other: Host, reason: str) -> None:
-    reason = re.sub(r"^Could not connect \((?:\[Errno \w+\] )?(.*)\)$", r"\1", reason)
+    reason = transport.reason(reason)
     down()[other.name] = reason
     facts.DOWN.add(other.name)
     patches.never_connect(other, reason)

@@ -38,7 +38,7 @@ WITHOUT_SHELL = {
 }
 
 identities: dict[str, list[str]] = {}
-"""By host, the arguments that select the right one of too many keys."""
+"""By host, the arguments that select one of too many keys. All later logins use that key, too."""
 
 
 def command(host: Host, line: str, has_terminal: bool = False) -> list[str]:
@@ -86,6 +86,13 @@ def default_checking(*destination: str) -> str:
     """Return the StrictHostKeyChecking of ssh. Where that would ask, a new key is accepted."""
     value = configuration_for(*destination)["stricthostkeychecking"]
     return "accept-new" if value == "ask" else value
+
+
+def known_hosts_files(host: Host) -> list[str]:
+    """Return the files in which a login looks for the key of a host, and a few that are none."""
+    values = configuration_for(*_files_of_home(host), *_destination(host))
+    names = f"{values['userknownhostsfile']} {values['globalknownhostsfile']}"
+    return sorted({*names.split(), *re.split(" (?=/)", names)})  # ssh quotes no blank in a path
 
 
 def configuration(host: Host) -> dict[str, str]:

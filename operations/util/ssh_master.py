@@ -5,24 +5,26 @@ ssh runs as the master of a shared connection. paramiko provides only the channe
 
 import math
 import os
-import re
 import shutil
 import socket
 from contextlib import ExitStack, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile, gettempdir
-from typing import IO, Any
+from typing import Any
 
 import gevent
 from gevent.lock import Semaphore
 from pyinfra.api import Host
 
+from operations.internals.transport import Master
 from operations.util import spawning, ssh, ssh_keys
 from operations.util.errors import report_errors
 
 AUTHENTICATION_SECONDS = 30
 KEEPALIVE_SECONDS = 30
 TIMEOUTS = {"timeout", "banner_timeout", "auth_timeout"}  # among the arguments of paramiko
+CHECKING = "ssh_strict_host_key_checking"
+WITHOUT_PARAMIKO = "remove ssh_paramiko_connect_kwargs"
 # ssh must end with this process, even after SIGKILL, since the hosts then release the lock. So it
 # is stopped when the pipe on stdin closes. It must survive Ctrl-C, after which a run cleans up.
 # OpenSSH 9.2 overlooks a signal that arrives just before it waits for input. SIGWINCH ends that
@@ -38,49 +40,60 @@ _reading_defaults = Semaphore()
 
 
 @report_errors()
-def connect(host: Host) -> tuple[socket.socket, IO[bytes]] | None:
-    """Return the master's socket, and a pipe that keeps it running; raises ConnectionError.
+def connect(host: Host) -> Master | dict[str, str]:
+    """Return the master of a new connection; raises ConnectionError.
 
-    None means that only paramiko can log in.
+    If only paramiko can log in, return the data of the host with which it checks the key.
     """
-    for_paramiko = host.data.get("ssh_paramiko_connect_kwargs") or {}
     if not shutil.which("ssh"):
-        return None
+        # paramiko overlooks many lines of known_hosts, and would take a changed key for new.
+        return {CHECKING: host.data.get(CHECKING) or "yes"}
+    for_paramiko = host.data.get("ssh_paramiko_connect_kwargs") or {}
     if for_paramiko.keys() - TIMEOUTS:
-        _check_host_key(host)
-        return None
+        return _trust_of_paramiko(host)
     try:
         return _with_right_key(host)
     except ConnectionError as error:
         raise ConnectionError(ssh.reason(error.args[0]) or "no answer") from None
 
 
-def _check_host_key(host: Host) -> None:
-    """Prepare a login by paramiko, which then accepts only a known key.
-
-    Raises ConnectionError if a key of the host is revoked, which paramiko would ignore.
-    """
-    values = ssh.configuration(host)
-    if values.get("revokedhostkeys", "none") != "none":
-        raise ConnectionError(
-            "paramiko ignores RevokedHostKeys: remove ssh_paramiko_connect_kwargs"
-        )
-    name = values.get("hostkeyalias", values["hostname"])
-    if values["port"] != "22" and "hostkeyalias" not in values:
-        name = f"[{name}]:{values['port']}"
-    files = f"{values['userknownhostsfile']} {values['globalknownhostsfile']}"
-    is_known = False
-    for file in {*files.split(), *re.split(" (?=/)", files)}:  # ssh quotes no blank in a path
-        lines = spawning.run("ssh-keygen", "-F", name, "-f", file).stdout
-        if "@revoked" in lines:
-            raise ConnectionError(f"{file} revokes a key: remove ssh_paramiko_connect_kwargs")
-        is_known |= bool(lines)
-    if not is_known:
+def _trust_of_paramiko(host: Host) -> dict[str, str]:
+    """Return the data with which paramiko accepts only the keys that OpenSSH knows of a host."""
+    if not (keys := _known_keys(host)):
         with suppress(ConnectionError):  # ssh saves a key that it accepts before it logs in
             _start(host)
+        keys = _known_keys(host)
+    if not keys:  # ssh cannot reach the host, saves no keys, or is strict
+        accepts_new = ssh.host_key_checking(host) in ("accept-new", "no", "off", "false")
+        return {CHECKING: "accept-new" if accepts_new else "yes"}
+    values = ssh.configuration(host)
+    name = _with_port(values["hostname"], values["port"])
+    file = ssh_keys.cached_file("\n".join(f"{name} {key}" for key in keys), ".known_hosts")
+    return {CHECKING: "yes", "ssh_known_hosts_file": str(file)}
 
 
-def _with_right_key(host: Host) -> tuple[socket.socket, IO[bytes]]:
+def _known_keys(host: Host) -> list[str]:
+    """Return the keys of a host in the files of ssh. paramiko would ignore that one is revoked."""
+    values = ssh.configuration(host)
+    if values.get("revokedhostkeys", "none") != "none":
+        raise ConnectionError(f"paramiko ignores RevokedHostKeys: {WITHOUT_PARAMIKO}")
+    name = values.get("hostkeyalias") or _with_port(values["hostname"], values["port"])
+    keys = []
+    for file in ssh.known_hosts_files(host):
+        for line in spawning.run("ssh-keygen", "-F", name, "-f", file).stdout.splitlines():
+            first, *rest = line.split()
+            if first == "@revoked":
+                raise ConnectionError(f"{file} revokes a key: {WITHOUT_PARAMIKO}")
+            if first not in ("#", "@cert-authority"):
+                keys.append(" ".join(rest[:2]))
+    return keys
+
+
+def _with_port(name: str, port: str) -> str:
+    return name if port == "22" else f"[{name}]:{port}"
+
+
+def _with_right_key(host: Host) -> Master:
     """Log in. If the agent has more keys than sshd allows, try the files, and then each key."""
     try:
         return _start(host)
@@ -96,7 +109,7 @@ def _with_right_key(host: Host) -> tuple[socket.socket, IO[bytes]]:
         raise
 
 
-def _start(host: Host) -> tuple[socket.socket, IO[bytes]]:
+def _start(host: Host) -> Master:
     """Start the master, and wait for its login; raises ConnectionError with ssh's stderr."""
     options = _options(host)
     seconds = int(options["ConnectTimeout"]) + AUTHENTICATION_SECONDS
@@ -117,7 +130,7 @@ def _start(host: Host) -> tuple[socket.socket, IO[bytes]]:
                     raise ConnectionError(spawning.content(stderr))
                 gevent.sleep(0.005)
         undo.pop_all()
-        return control, lifeline
+        return Master(control, lifeline)
 
 
 def _options(host: Host) -> dict[str, Any]:

@@ -151,7 +151,8 @@ SETUPS = {
     ),
 }
 # With such arguments, paramiko logs in.
-FOR_PARAMIKO = {"ssh_paramiko_connect_kwargs": {"key_filename": "keys/right"}}
+FOR_PARAMIKO: dict[str, object] = {"ssh_paramiko_connect_kwargs": {"key_filename": "keys/right"}}
+ACCEPTING = {"ssh_strict_host_key_checking": "accept-new"}
 ONLY_SCRIPTS = {
     "no common cipher": Setup(KEY, config="Ciphers aes128-cbc", reason="no matching cipher"),
     "arguments for paramiko": Setup(FOR_PARAMIKO),
@@ -170,6 +171,15 @@ ONLY_SCRIPTS = {
     ),
     "arguments for paramiko, and a changed host key": Setup(
         FOR_PARAMIKO, known="other0", reason="key"
+    ),
+    "arguments for paramiko, and a host key below a CA": Setup(
+        FOR_PARAMIKO | {"ssh_known_hosts_file": "keys/host below a CA"}, config=STRICT
+    ),
+    "arguments for paramiko, and a changed host key below a CA": Setup(
+        FOR_PARAMIKO | ACCEPTING | {"ssh_known_hosts_file": "keys/other0 below a CA"}, reason="key"
+    ),
+    "arguments for paramiko, and no saved host keys": Setup(
+        FOR_PARAMIKO, config="StrictHostKeyChecking no\nUserKnownHostsFile /dev/null"
     ),
 }
 CASES = [
@@ -192,6 +202,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, int
         (keys / "100% known").write_text(f"* {(keys / 'other0.pub').read_text()}")
         for name in ("revoked", "is revoked"):
             (keys / name).write_text(f"@revoked * {(keys / 'host.pub').read_text()}")
+        for name in ("host", "other0"):
+            lines = f"@cert-authority * {(keys / 'ca.pub').read_text()}[127.0.0.1]:{port} "
+            (keys / f"{name} below a CA").write_text(lines + (keys / f"{name}.pub").read_text())
         key = (keys / "right").read_text()
         for name, text, mode in (("readable", key, 0o644), ("stripped", key.strip(), 0o600)):
             (keys / name).write_text(text)
@@ -249,6 +262,15 @@ def test_the_files_below_home_count_although_ssh_has_another_home(known, reason,
     (tmp_path / ".ssh/known_hosts").write_text(f"* {(keys / f'{known}.pub').read_text()}")
     (tmp_path / ".ssh/id_ed25519").symlink_to(keys / "right")
     assert reason in Home(tmp_path).pgha("-c", "shop", "status", SSH_AUTH_SOCK="").stderr
+
+
+def test_paramiko_does_not_log_in_beside_a_revoked_key_below_another_home(server, tmp_path):
+    keys, port = server
+    prepare(tmp_path, Setup(FOR_PARAMIKO), keys, port)
+    (tmp_path / ".ssh/config").write_text(f"{STRICT}UserKnownHostsFile ~/.ssh/known_hosts")
+    key = (keys / "host.pub").read_text()
+    (tmp_path / ".ssh/known_hosts").write_text(f"[127.0.0.1]:{port} {key}@revoked * {key}")
+    assert "revokes a key" in Home(tmp_path).pgha("-c", "shop", "status", SSH_AUTH_SOCK="").stderr
 
 
 def test_the_configuration_of_the_system_counts_beside_that_below_home(tmp_path, monkeypatch):
