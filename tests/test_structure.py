@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 from pyinfra.api import Host, Inventory, State
+from pyinfra.api.command import PyinfraCommand
 from pyinfra.api.state import StateOperationHostData
 
 from tests.support.clusters import ROOT
@@ -82,7 +83,7 @@ def test_an_agent_imports_only_what_its_host_has(path: Path) -> None:
 def attributes_of_pyinfra() -> set[str]:
     """Return the names of the data in the objects of a run, from the installed pyinfra."""
     names = set()
-    for kind in (State, StateOperationHostData, Host, Inventory):
+    for kind in (State, StateOperationHostData, Host, Inventory, PyinfraCommand):
         names |= {*inspect.get_annotations(kind)}
         names |= {*re.findall(r"self\.(\w+)(?::.*)? = ", inspect.getsource(kind))}
     return names
@@ -99,7 +100,9 @@ def uses_of_internals(path: Path) -> Iterator[str]:
         if isinstance(node, ast.Attribute) and node.attr in ATTRIBUTES:
             owner = ast.unparse(node.value)
             # Other objects also have short names, such as `results`.
-            is_of_pyinfra = "_" in node.attr or node.attr == "connector" or owner in OBJECTS
+            is_of_pyinfra = (
+                "_" in node.attr or node.attr in ("connector", "ops") or owner in OBJECTS
+            )
             is_public = node.attr in READABLE and isinstance(node.ctx, ast.Load)
             if is_of_pyinfra and not is_public and owner != "run":
                 yield ast.unparse(node)

@@ -16,8 +16,6 @@ from pgha.secrets import Secrets
 from pgha.tasks import command
 from pgha.text import size
 
-PENDING = "has a pending restart"
-
 Views = Mapping[str, View | None]
 """By REST URL, how each member sees the cluster; None for a member that does not answer."""
 
@@ -106,7 +104,8 @@ def _evaluate(cluster: Cluster, views: Views) -> CheckResult:
             f"Patroni is paused, so there is no automatic failover; {evidence}",
             "Run `patronictl resume`.",
         )
-    if problems and all(problem.endswith(PENDING) for problem in problems):
+    pending = [member for member in members if member.pending_restart]
+    if pending and len(pending) == len(problems):  # these are the only problems
         hint = (
             "Deploy: this restarts PostgreSQL, one member at a time. If ALTER SYSTEM has set the"
             f" parameter, reset it: {command('drift')} names it."
@@ -150,5 +149,5 @@ def _member_problems(
         lag = "unknown" if member.lag is None else size(member.lag)
         problems.append(f"lag of {member.name} is {lag}, limit {size(max_lag_mib << 20)}")
     if member.pending_restart:
-        problems.append(f"{member.name} {PENDING}")
+        problems.append(f"{member.name} has a pending restart")
     return problems

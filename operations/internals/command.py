@@ -1,4 +1,7 @@
-"""pyinfra's own command, in this process. Importing it replaces Python's threads."""
+"""pyinfra's own command, in this process.
+
+The functions import it only when they need it, since that replaces Python's threads.
+"""
 
 import os
 from collections.abc import Sequence
@@ -8,8 +11,6 @@ from pathlib import Path
 import click
 import pyinfra
 from pyinfra.api.output import set_echo, set_formatter
-from pyinfra_cli.cli import cli
-from pyinfra_cli.exceptions import UnexpectedExternalError, UnexpectedMixin, WrappedError
 
 
 @dataclass(frozen=True)
@@ -28,6 +29,8 @@ class Failure:
 
 def run(arguments: Sequence[str], obj: object) -> None:
     """Do what pyinfra's program does. `obj` becomes that of click's context."""
+    from pyinfra_cli.cli import cli
+
     pyinfra.is_cli = True
     set_formatter(click.style)
     set_echo(click.echo)
@@ -37,6 +40,8 @@ def run(arguments: Sequence[str], obj: object) -> None:
 
 def failure_of(error: click.ClickException) -> Failure:
     """Return what pyinfra has wrapped in an exception of `run`."""
+    from pyinfra_cli.exceptions import UnexpectedExternalError, UnexpectedMixin, WrappedError
+
     if isinstance(error, UnexpectedExternalError):
         if isinstance(error.exception, UnexpectedExternalError):  # in a file that it includes
             return failure_of(error.exception)

@@ -1,11 +1,12 @@
 """The operations that pyinfra has prepared, and their results. Each has a hash as identifier."""
 
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
 from pyinfra import state
-from pyinfra.api import Host
+from pyinfra.api import Host, StringCommand
 from pyinfra.api.operation import OperationMeta
 
 
@@ -16,6 +17,11 @@ def in_order() -> list[str]:
 def names(identifier: str) -> list[str]:
     """Return the names that the hosts have given to an operation."""
     return sorted(state.get_op_meta(identifier).names)
+
+
+def without_deploys(name: str, last: str) -> str:
+    """Return a name without what pyinfra puts before it, up to a deploy that a pattern matches."""
+    return re.split(rf"(?:{last}) \| ", name)[-1]
 
 
 def results(identifier: str) -> dict[str, OperationMeta]:
@@ -68,6 +74,11 @@ def drop(host: Host) -> None:
     """Treat a host's operations as if no script had added them."""
     skip(host)
     state.ops[host].clear()
+
+
+def arguments_of(command: StringCommand) -> dict[str, Any]:
+    """Return the global arguments of one command, such as `_stdin`."""
+    return dict(command.connector_arguments)
 
 
 def arguments_in_force(host: Host) -> dict[str, Any]:

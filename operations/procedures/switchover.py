@@ -17,6 +17,7 @@ from facts.etcd import EtcdValue
 from facts.patroni import PatroniConfig
 from operations import Commands, guards, haproxy, operation, pools, postgresql, preflight, run
 from operations.findings import readiness
+from operations.internals import steps
 from operations.patroni import failover_slots
 from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
 from operations.patroni.members import LOOK_HINT
@@ -135,7 +136,7 @@ def prepare(node: Node, candidate: str | None) -> Commands:
         f" RAISE {problem} USING HINT = {hint}; END$$;",
     ])  # fmt: skip
     # 2 means that psql got no session. A primary without a free connection needs this switchover.
-    yield StringCommand(checkpoint, "|| test $? = 2", **checkpoint.connector_arguments)
+    yield StringCommand(checkpoint, "|| test $? = 2", **steps.arguments_of(checkpoint))
 
 
 @operation("Switch over")
@@ -205,7 +206,9 @@ def wait_healthy(node: Node) -> None:
         other = f"{primary} has become the primary instead of {request.new}"
         if request.is_named:
             raise ClusterError(
-                other, f"`{command('why')}` says why. Try again when {request.new} streams."
+                other,
+                f"`{command('why')}` says why. Try again when {request.new} streams.",
+                hosts=[primary, request.new],
             )
         warn(other)
     wait_all_healthy(cluster)

@@ -27,6 +27,7 @@ from typing_extensions import override
 from facts.as_owner import AS_OWNER
 from facts.files import ComponentState, FilesAndUnits, PathState, redacted
 from operations import Commands
+from operations.internals import steps
 from operations.util import reading
 from operations.util.errors import readable
 from operations.util.screen import say
@@ -75,11 +76,13 @@ class Batch(StringCommand):
 
     def __init__(self, parts: Sequence[StringCommand]) -> None:
         self.parts = parts
-        texts = (str(part.connector_arguments.get("_stdin", "")) for part in parts)
+        texts = (str(steps.arguments_of(part).get("_stdin", "")) for part in parts)
         lines = [b64encode(text.encode()).decode() for text in texts]
         commands = (part.get_raw_value().removeprefix(AS_OWNER) for part in parts)
-        steps = (f'read -r line && printf %s "$line" | base64 -d | ( {each} )' for each in commands)
-        super().__init__(AS_OWNER + " &&\n".join(steps), _stdin="\n".join(lines) + "\n")
+        writes = (
+            f'read -r line && printf %s "$line" | base64 -d | ( {each} )' for each in commands
+        )
+        super().__init__(AS_OWNER + " &&\n".join(writes), _stdin="\n".join(lines) + "\n")
 
 
 class _Compiled(FileSystemBytecodeCache):

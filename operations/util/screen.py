@@ -4,7 +4,6 @@ pyinfra's complete log goes to a file then. In a run that pyinfra itself has sta
 Screen, and pyinfra prints the log.
 """
 
-import re
 import shutil
 import sys
 import time
@@ -191,7 +190,7 @@ def terminal() -> TextIO:
 def operation_name(identifier: str) -> str:
     """Return the name of an operation, also if it belongs to a script that includes deploy.py."""
     names = steps.names(identifier)
-    return ", ".join(re.split(r"deploy\.py \| |pgha \| ", name)[-1] for name in names)
+    return ", ".join(steps.without_deploys(name, r"deploy\.py|pgha") for name in names)
 
 
 def is_own_step(identifier: str) -> bool:

@@ -142,6 +142,7 @@ def promote(node: Node, plan: RestorePlan) -> Commands:
             raise ClusterError(
                 f"could not read the timelines in the archive on {place.name(cluster)}",
                 "Repair the repository, then run this again to continue.",
+                hosts=[place.name(cluster)],
             )
         highest = max(plan.highest, archive.newest_timeline)
         is_own_latest = plan.target == "latest" and not (plan.origin or plan.as_of)

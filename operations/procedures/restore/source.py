@@ -162,6 +162,7 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
             f"pgBackRest on {source.host} could not read the repository",
             f"Run `{source.command} info` there to see why."
             + (VERSIONS_HINT if source.as_of else ""),
+            hosts=[source.host],
         )
     if source.as_of and not backups["backups"]:
         raise ClusterError(
@@ -261,5 +262,6 @@ def read_tablespaces(source: BackupSource, path: RecoveryPath) -> dict[str, list
             f"pgBackRest on {source.host} could not read backup {labels[0]}",
             f"Run `{source.command} --set={labels[0]} info` there. If the backup is"
             ' damaged, see "Restore the cluster to a point in time" in docs/restore.md.',
+            hosts=[source.host],
         )
     return tablespaces

@@ -218,6 +218,7 @@ class _Reader:
             self._refused_login(entry)
         elif "pgha_sample" in entry.get("context", "") and message.startswith("pgha: "):
             self._sample(json.loads(message.removeprefix("pgha: ")), now)
+            # The observer logs no statements, so it is none of the processes.
             self._age_silent_statements(is_from_observer=process is None)
         elif match := BEGIN.match(message):
             self._begin(entry["pid"], match[1], now)
@@ -290,8 +291,12 @@ class _Reader:
             process = self.processes.get(pid)
             if process and oid in self.used:
                 process.last.rewrites = sorted({*process.last.rewrites, *self.known[oid].tables})
-        running = [each.last for each in self.processes.values() if each.began is not None]
-        self.growth.add(sample, running)
+        self.growth.add(sample, self._running())
+
+    def _running(self) -> list[Statement]:
+        """Return the statements that have not ended, the oldest first."""
+        running = [each for each in self.processes.values() if each.began is not None]
+        return [each.last for each in sorted(running, key=lambda each: each.began or 0)]
 
     def _age_silent_statements(self, is_from_observer: bool) -> None:
         """After a sample, keep only those that can still be the cause of a new lock.

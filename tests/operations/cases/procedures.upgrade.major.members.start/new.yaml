@@ -21,6 +21,7 @@ commands:
 - write /var/lib/pgha-upgrade/agents/common/mounts.py root:root 644
 - write /var/lib/pgha-upgrade/agents/common/origin.py root:root 644
 - write /var/lib/pgha-upgrade/agents/common/patroni.py root:root 644
+- write /var/lib/pgha-upgrade/agents/common/wal.py root:root 644
 - write /var/lib/pgha-upgrade/agents/upgrade/__init__.py root:root 644
 - write /var/lib/pgha-upgrade/agents/upgrade/__main__.py root:root 644
 - write /var/lib/pgha-upgrade/agents/upgrade/member.py root:root 644
