@@ -53,14 +53,8 @@ def prepare_environment(inventory: Path) -> bool:
         return not project_files.packages(inventory, *user_files.settings(inventory))
     finally:
         new = {*sys.modules} - before
-        _imported_by_config.update(name for name in new if _is_in(folder, name))
+        _imported_by_config.update(name for name in new if project_files.is_own(name, folder))
     return True
-
-
-def _is_in(folder: Path, module: str) -> bool:
-    """Return whether a module is a file of a project, and not one of its virtual environment."""
-    top = module.partition(".")[0]
-    return (folder / top).is_dir() or (folder / f"{top}.py").is_file()
 
 
 def forget_modules() -> None:

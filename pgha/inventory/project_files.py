@@ -68,6 +68,12 @@ def imports(file: Path) -> set[str]:
     return names
 
 
+def is_own(module: str, folder: Path) -> bool:
+    """Return whether a module belongs to the project in a folder, and not to a library."""
+    top = module.partition(".")[0]
+    return (folder / top).is_dir() or (folder / f"{top}.py").is_file()
+
+
 def text_of(file: Path) -> str:
     try:
         return file.read_text(errors="replace")
@@ -113,11 +119,11 @@ def _path(node: ast.expr) -> str | None:
 
 
 def _is_library_for_pgha(name: str, folder: Path) -> bool:
-    if name in ("pyinfra", PACKAGE, *sys.stdlib_module_names):
+    if name in ("pyinfra", PACKAGE, *sys.stdlib_module_names) or is_own(name, folder):
         return False
-    spec = PathFinder.find_spec(name, [each for each in sys.path if Path(each).resolve() != folder])
+    spec = PathFinder.find_spec(name)
     if spec is None:  # the script may extend the path, and an editable package has its own finder
-        return not ((folder / name).is_dir() or (folder / f"{name}.py").is_file())
+        return True
     folders = map(Path, spec.submodule_search_locations or ())
     files = [Path(spec.origin or ""), *(file for each in folders for file in each.rglob("*.py"))]
     return any(PACKAGE in text_of(each) for each in files)

@@ -115,6 +115,7 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
         if path.stem in (own.stem, *imported) or SCRIPT.search(text) or not CLUSTER.search(text):
             continue
         settings = {**common, **groups.get(path.stem, {}), **_places(text)}
+        settings.pop("secrets_store_command", None)  # its own run checks that
         other = store.source({}, settings, own.parent, path.stem)
         if (other.command, other.path.resolve()) == (source.command, source.path.resolve()):
             names.append(path.name)

@@ -290,6 +290,7 @@ UNRELATED = {
     "alone": "",
     "library": "import yaml",
     "module": "from web import steps",
+    "module with a name of pgha": "import pgha.steps",
     "include": "local.include('web/steps.py')",
     "joined include": "from os import path\nlocal.include(path.join('web', 'steps.py'))",
     "only the URL": "from pyinfra_pgha import connection_url",
@@ -298,7 +299,8 @@ UNRELATED = {
 
 @pytest.mark.parametrize("name", UNRELATED)
 def test_pgha_does_not_run_a_script_that_cannot_make_the_call(with_tasks, name):
-    with_tasks.write("web/steps.py", "")
+    for folder_name in ("web", "pgha"):
+        with_tasks.write(f"{folder_name}/steps.py", "")
     script = f"from pyinfra import local\nlocal.shell('touch ran')\n{UNRELATED[name]}"
     with_tasks.write("deploy.py", script)
     run = with_tasks.run("pgha", "plan", "--phases=firewall")

@@ -199,6 +199,12 @@ def test_settings_that_a_neighbor_imports_count(environments):
     assert_refused(deploy(environments, "production", *ROTATE), "also has the secrets of staging")
 
 
+def test_a_mistake_in_the_settings_of_a_neighbor_stops_no_deploy(environments):
+    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
+    environments.write("group_data/staging.py", "secrets_store_command = 'true'")
+    assert deploy(environments, "production", "--dry").code == 0
+
+
 def test_a_file_of_the_project_with_a_similar_name_is_left_alone(tmp_path):
     (tmp_path / "secrets.yml").touch()
     (tmp_path / "secrets-production.yml").write_text("stripe: sk_live_X")
