@@ -67,16 +67,18 @@ def _trust_of_paramiko(host: Host) -> dict[str, str]:
         accepts_new = ssh.host_key_checking(host) in ("accept-new", "no", "off", "false")
         return {CHECKING: "accept-new" if accepts_new else "yes"}
     values = ssh.configuration(host)
-    name = _with_port(values["hostname"], values["port"])
-    file = ssh_keys.cached_file("\n".join(f"{name} {key}" for key in keys), ".known_hosts")
+    spellings = (values["hostname"], host.data.get("ssh_hostname") or host.name)
+    names = ",".join(_with_port(name, values["port"]) for name in spellings)
+    file = ssh_keys.cached_file("\n".join(f"{names} {key}" for key in keys), ".known_hosts")
     return {CHECKING: "yes", "ssh_known_hosts_file": str(file)}
 
 
 def _known_keys(host: Host) -> list[str]:
     """Return the keys of a host in the files of ssh. paramiko would ignore that one is revoked."""
     values = ssh.configuration(host)
-    if values.get("revokedhostkeys", "none") != "none":
-        raise ConnectionError(f"paramiko ignores RevokedHostKeys: {WITHOUT_PARAMIKO}")
+    for option in ("RevokedHostKeys", "KnownHostsCommand"):
+        if values.get(option.lower(), "none") != "none":
+            raise ConnectionError(f"paramiko ignores {option}: {WITHOUT_PARAMIKO}")
     name = values.get("hostkeyalias") or _with_port(values["hostname"], values["port"])
     keys = []
     for file in ssh.known_hosts_files(host):

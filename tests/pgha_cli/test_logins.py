@@ -178,6 +178,12 @@ ONLY_SCRIPTS = {
     "arguments for paramiko, and a changed host key below a CA": Setup(
         FOR_PARAMIKO | ACCEPTING | {"ssh_known_hosts_file": "keys/other0 below a CA"}, reason="key"
     ),
+    "arguments for paramiko, and a KnownHostsCommand": Setup(
+        FOR_PARAMIKO, config="KnownHostsCommand /bin/true", reason="ignores KnownHostsCommand"
+    ),
+    "arguments for paramiko, and a name with capitals": Setup(
+        FOR_PARAMIKO | {"ssh_hostname": "LocalHost"}, config=STRICT
+    ),
     "arguments for paramiko, and no saved host keys": Setup(
         FOR_PARAMIKO, config="StrictHostKeyChecking no\nUserKnownHostsFile /dev/null"
     ),
