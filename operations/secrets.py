@@ -155,7 +155,7 @@ def refuse_foreign(is_new: bool) -> None:
     groups = {**inventory.group_data, "all": inventory.get_data()}
     neighbors = sharing.neighbors(file, source, groups) if file.suffix and not is_chosen else []
     use = sharing.Use(run.cluster(), load_secrets(), source, file, neighbors)
-    if is_new:
+    if is_new and not is_chosen:
         use.refuse_new_cluster()
     if run.options().rotates:
         use.refuse_rotation()

@@ -4,7 +4,7 @@ import os
 import runpy
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import chdir
+from contextlib import chdir, redirect_stdout
 from functools import cache
 from pathlib import Path
 
@@ -36,21 +36,21 @@ def find_inventory(given: str | None) -> Path:
 
 @cache
 def prepare_environment(inventory: Path) -> bool:
-    """Run the project's config.py. Return False if it fails and the settings may depend on it."""
+    """Run the project's config.py if the settings may depend on it. Return False if it fails."""
     folder = project_folder.of(inventory)
     config = folder / "config.py"
-    if not (
-        project_files.is_configured(folder) and project_files.packages(config) - WITHOUT_EFFECT
-    ):
+    if not project_files.is_configured(folder) or project_files.packages(config) <= WITHOUT_EFFECT:
+        return True
+    # Files that import nothing cannot see what config.py would set up.
+    if not project_files.packages(inventory, *user_files.settings(inventory)):
         return True
     before = {*sys.modules}
     try:
-        with chdir(folder), ctx_config.use(Config()):
+        with chdir(folder), ctx_config.use(Config()), redirect_stdout(sys.stderr):
             runpy.run_path(str(config))
-    except Exception as error:  # what only own steps need must not prevent a failover
+    except (Exception, SystemExit) as error:  # what only own steps need must not prevent a failover
         click.echo(f"Warning: {user_files.mistake(config, error).problem}", err=True)
-        # Files that import nothing cannot see what config.py would have set up.
-        return not project_files.packages(inventory, *user_files.settings(inventory))
+        return False
     finally:
         new = {*sys.modules} - before
         _imported_by_config.update(name for name in new if project_files.is_own(name, folder))

@@ -16,7 +16,7 @@ from pyinfra import logger
 from operations.internals import command
 from operations.internals.log import LastErrors
 from operations.util.errors import original
-from operations.util.screen import Screen
+from operations.util.screen import Screen, tell
 from pgha import tasks
 from pgha.errors import ClusterError
 from pgha.inventory import project_files, project_folder, user_files
@@ -76,6 +76,10 @@ def _script_and_config(inventory: Path, script: str, has_own_steps: bool) -> lis
     """Return pyinfra's arguments for both. By default, it reads the project's config.py."""
     root = project_folder.of(inventory)
     modules.separate(root)
+    unread = project_folder.unread_settings(inventory)
+    if script in WITH_OWN_STEPS and unread and unread.is_dir():
+        hint = 'See "Where pgha runs" in docs/pyinfra.md.'
+        tell(f"Warning: pgha runs in {root}, so it does not read {unread}. {hint}")
     if has_own_steps and script in WITH_OWN_STEPS and _is_project(root):
         folder.forget_modules()
         return [project.FOR_PGHA if script == "deploy.py" else str(PROJECT / script)]

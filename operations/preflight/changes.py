@@ -68,7 +68,8 @@ def _require_settings(node: Node, applied: Record) -> None:
         del wanted["postgresql_parameters"]
     changed = [name for name, value in applied.settings.items() if value != wanted.get(name, value)]
     lost = [name for name in changed if name not in given]
-    if not lost:
+    # A change of roles needs only the cluster's name to be right, and must work during an outage.
+    if not lost or not (run.task().writes_settings or "cluster_name" in lost):
         return
     _refuse_unread_settings(lost)
     folders = run.settings_folders()
@@ -87,7 +88,7 @@ def _require_settings(node: Node, applied: Record) -> None:
 def _refuse_unread_settings(lost: list[str]) -> None:
     """Refuse to drop settings that a run in the folder of a project above may have applied."""
     file = run.inventory_file()
-    if not (file.suffix and run.task().writes_settings):
+    if not file.suffix:
         return
     folder = project_folder.unread_settings(file)
     if folder is None or folder.resolve() in run.settings_folders():
@@ -97,8 +98,8 @@ def _refuse_unread_settings(lost: list[str]) -> None:
         raise ClusterError(
             f"the cluster was deployed with other values of {names}, but this run has not read"
             f" {folder}",
-            f"If the settings there apply, rename {file.name}, for example to"
-            f" {file.resolve().parent.name}.py. To return to a default, set that value.",
+            'If the settings there apply, see "Where pgha runs" in docs/pyinfra.md. To return to a'
+            " default, set that value.",
         )
 
 

@@ -23,7 +23,8 @@ def of(inventory: Path) -> Path:
 def unread_settings(inventory: Path) -> Path | None:
     """Return the group_data/ of a project above, which pyinfra reads only if it runs there."""
     own = of(inventory)
-    root = next(filter(is_configured, _upward(own)), own)
+    # This runs nothing, so it can look beyond the limits of `_upward`.
+    root = next(filter(is_configured, (own, *own.parents)), own)
     return root / "group_data" if root != own else None
 
 

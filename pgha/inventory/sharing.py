@@ -4,12 +4,12 @@ The name of the CA begins with that of the cluster that has created it, in every
 secrets know their cluster wherever they are stored, and their format stays the same.
 
 They do not know which other clusters use them. So a source also counts as shared if another
-inventory in the same folder gets it.
+inventory of the project gets it: one in the same folder, or the inventory.py of a folder beside it.
 """
 
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -19,6 +19,7 @@ from cryptography import x509
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
 from pgha.hosts import GROUPS
+from pgha.inventory import project_folder
 from pgha.inventory.examples import CLUSTER
 from pgha.inventory.project_files import text_of
 from pgha.secrets import Secrets, store
@@ -28,6 +29,7 @@ from pgha.text import listed
 CA_NAME = re.compile(r"CN=(\S+) CA \d{4}-\d\d-\d\d [0-9a-f]{8}")
 SEPARATE = 'See "Separate two clusters" in docs/pyinfra.md.'
 SCRIPT = re.compile(r"pyinfra\.operations|deploy_cluster|get_group")
+IMPORTS_CLUSTER = re.compile(r"(?m)^from \S+ import (\([^)]*|.*)\bpostgres\b")
 # In an inventory: a statement that may have data of the cluster, and a source that it names.
 STATEMENT = re.compile(rf"(?m)^(?:_\w*|all|{'|'.join(GROUPS)})\b.*(?:\n+[ \t)\]}}#].*)*")
 PLACE = re.compile(r"""(?m)^[^#\n]*\b(secrets_file|secrets_command)["']? ?[:=] ?(["'])(.+?)\2""")
@@ -46,7 +48,7 @@ class Use:
     def refuse_new_cluster(self) -> None:
         if owner := self._stranger():
             problem = f"belongs to the cluster {owner}"
-        elif self.neighbors and not self._owner() and self.inventory.stem != "inventory":
+        elif self.neighbors and not self._owner() and not self._has_first_claim():
             problem = f"may have the secrets of {listed(self.neighbors)}"
         else:
             return
@@ -89,17 +91,23 @@ class Use:
         related = (source and source.stanza, other and other.general.name)
         return "" if self._owner() in related else self._owner()
 
+    def _has_first_claim(self) -> bool:
+        """Return whether this is an inventory.py, and the source is a file beside it."""
+        if self.source.command or self.inventory.stem != "inventory":
+            return False
+        return self.source.path.resolve().parent == self.inventory.parent.resolve()
+
     def _is_copy(self) -> bool:
-        """Return whether the source is in this inventory's folder, or named after this cluster."""
-        folder = self.inventory.parent
-        if not self.source.command and self.source.path.resolve().parent == folder.resolve():
+        """Return whether the source is beside this inventory.py, or has this cluster's name."""
+        if self._has_first_claim():
             return True
+        folder = self.inventory.parent
         place = self.source.command or os.path.relpath(self.source.path, folder)
         return _has_word(place, self.cluster.general.name) or _has_word(place, self.inventory.stem)
 
 
 def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return the other inventories in the folder of this one that get the same source.
+    """Return the other inventories of this project that get the same source.
 
     They are not run, since that may need the credentials of another environment.
 
@@ -112,14 +120,31 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
     names = []
     for path in sorted(own.parent.glob("*.py")):
         text = text_of(path)
-        if path.stem in (own.stem, *imported) or SCRIPT.search(text) or not CLUSTER.search(text):
+        is_cluster = CLUSTER.search(text) or IMPORTS_CLUSTER.search(text)
+        if path.stem in (own.stem, *imported) or SCRIPT.search(text) or not is_cluster:
             continue
-        settings = {**common, **groups.get(path.stem, {}), **_places(text)}
-        settings.pop("secrets_store_command", None)  # its own run checks that
-        other = store.source({}, settings, own.parent, path.stem)
-        if (other.command, other.path.resolve()) == (source.command, source.path.resolve()):
+        if _gets(source, path, {**common, **groups.get(path.stem, {}), **_places(text)}):
             names.append(path.name)
-    return names
+    return [*names, *_in_other_folders(own, source)]
+
+
+def _in_other_folders(own: Path, source: Source) -> Iterator[str]:
+    """Yield each inventory.py beside the folder of this one that gets the project's source, too."""
+    own = own.resolve()
+    project = project_folder.of(own)
+    common = _named_in(text_of(project / "group_data/all.py"))
+    for path in sorted(own.parent.parent.glob("*/inventory.py")):
+        if not common or path.parent == own.parent or project_folder.of(path) != project:
+            continue
+        settings = _named_in(text_of(path.parent / "group_data/all.py")) | _places(text_of(path))
+        if _gets(source, path, common | settings):
+            yield f"{path.parent.name}/{path.name}"
+
+
+def _gets(source: Source, inventory: Path, settings: dict[str, Any]) -> bool:
+    settings.pop("secrets_store_command", None)  # its own run checks that
+    other = store.source({}, settings, inventory.parent, inventory.stem)
+    return (other.command, other.path.resolve()) == (source.command, source.path.resolve())
 
 
 def _is_for_all(place: str, own: Path) -> bool:
@@ -134,8 +159,11 @@ def _is_for_all(place: str, own: Path) -> bool:
 
 
 def _places(inventory: str) -> dict[str, str]:
-    statements = "\n".join(STATEMENT.findall(inventory))
-    return {name: value for name, _, value in PLACE.findall(statements)}
+    return _named_in("\n".join(STATEMENT.findall(inventory)))
+
+
+def _named_in(text: str) -> dict[str, str]:
+    return {name: value for name, _, value in PLACE.findall(text)}
 
 
 def _has_word(text: str, word: str) -> bool:

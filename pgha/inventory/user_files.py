@@ -68,7 +68,7 @@ def _run(inventory: Path) -> dict[str, Any]:
         raise mistake(inventory, error) from None
 
 
-def mistake(path: Path, error: Exception) -> ClusterError:
+def mistake(path: Path, error: BaseException) -> ClusterError:
     """Return the error for an exception while a file ran."""
     if isinstance(error, SyntaxError) and error.filename:  # in a file that it imports
         problem = f"{error.filename}, line {error.lineno}: {error.msg}"

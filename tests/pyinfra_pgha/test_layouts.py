@@ -96,6 +96,30 @@ def test_a_nested_folder_does_not_drop_the_settings_of_the_project_above(nested)
     assert (run.code, "read the root" in run.stdout) == (0, True), run.output
 
 
+def test_settings_above_the_end_of_the_search_are_not_dropped(project):
+    move_inventory(project, "inventories/production.py")
+    project.write("inventories/.git", "gitdir: ../.git/modules/inventories")
+    project.write("group_data/all.py", SETTINGS)
+    project.write("inventories/group_data/all.py", "cluster_name = 'pgha'")
+    words = ("-c", "inventories/production.py", "deploy", "-y", f"--{QUICK}")
+    assert f"does not read {project.path}/group_data" in project.pgha(CALL, *words).stderr
+    project.deployed_with(haproxy_rw_port=5555)
+    assert_refused(project.pgha(CALL, *words), f"this run has not read {project.path}/group_data")
+
+
+def test_a_doubt_about_the_settings_stops_no_switchover(project):
+    project.deployed_with(haproxy_rw_port=5555)
+    assert_refused(project.pgha(CALL, "deploy", "-y"), "there are no settings")
+    assert project.pgha(CALL, "switchover", "-y").code == 0
+
+
+def test_config_py_neither_ends_a_command_nor_adds_to_its_output(project):
+    project.write("config.py", f"{CONFIG_LINE}\nimport sys\nprint('hello')\nsys.exit('set TOKEN')")
+    run = project.pgha(CALL, "password", "app")
+    assert (run.code, run.stdout) == (0, f"{PASSWORD}\n")
+    assert "set TOKEN" in run.stderr
+
+
 def test_another_module_can_have_the_line_for_config_py(project):
     project.write("config.py", "import common.setup")
     project.write("common/setup.py", CONFIG_LINE)

@@ -141,6 +141,41 @@ def test_a_new_cluster_does_not_take_the_secrets_of_another_one(project, setting
     assert_refused(project.pyinfra(CALL), "belongs to the cluster pgha")
 
 
+def test_a_lost_cluster_gets_the_secrets_that_the_command_names(project):
+    project.write("group_data/all.py", "cluster_name = 'wiki'")
+    project.use_bare_hosts()
+    run = project.pyinfra(CALL, "--dry", "-y", "--data=secrets_file=secrets.yml")
+    assert (run.code, "has the CA of the cluster pgha" in run.stderr) == (0, True)
+
+
+def test_inventories_in_folders_of_their_own_can_share_a_command(project):
+    text = (project.path / "inventory.py").read_text()
+    (project.path / "inventory.py").unlink()
+    for name in ("production", "staging"):
+        project.write(f"envs/{name}/inventory.py", text)
+    commands = "secrets_command = 'cat secrets.yml'\nsecrets_store_command = 'tee secrets.yml'"
+    project.write("group_data/all.py", commands)
+    rotate = (CALL, "-c", "envs/production", "rotate", "passwords", "-y")
+    assert_refused(project.pgha(*rotate), "also has the secrets of staging/inventory.py")
+    project.write("envs/staging/inventory.py", text.replace("running as _", "fake as _"))
+    assert_refused(project.pgha(CALL, "-c", "envs/staging", "plan"), "may have the secrets of")
+    project.write("envs/staging/group_data/all.py", "secrets_command = 'cat staging.yml'")
+    assert project.pgha(*rotate).code == 0
+
+
+def test_a_neighbor_may_import_its_hosts(environments):
+    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
+    environments.write("inventories/staging.py", "from hosts import (\n    etcd,\n    postgres,\n)")
+    assert_refused(deploy(environments, "production", *ROTATE), "also has the secrets of staging")
+
+
+def test_the_common_file_of_another_cluster_is_no_copy(environments):
+    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
+    environments.write("inventories/production.py", "from hosts import *")
+    environments.write("group_data/staging.py", "cluster_name = 'staging'")
+    assert_refused(deploy(environments, "staging", *ROTATE), "the secrets of the cluster pgha")
+
+
 def test_a_source_in_the_common_settings_is_shared_too(environments):
     environments.write("group_data/all.py", "secrets_file = '../old.yml'")
     assert_refused(deploy(environments, "staging", is_bare=True), "may have the secrets of")
