@@ -78,6 +78,11 @@ def require(node: Node, members: Sequence[PatroniMember], candidates: Sequence[s
     return [name for name in ready if name not in doubts] or ready
 
 
+def passes_gate(cluster: Cluster, candidate: PatroniMember) -> bool:
+    """Return whether the gate protects a promotion. The hosts may run with other settings."""
+    return cluster.has_gate and candidate.role == "quorum_standby"
+
+
 def require_caught_up(cluster: Cluster, candidate: PatroniMember) -> None:
     """Refuse a candidate that lags. With the gate, it is only promoted when it has each commit."""
     limit = cluster.verify.max_lag_mib
@@ -85,7 +90,7 @@ def require_caught_up(cluster: Cluster, candidate: PatroniMember) -> None:
         return
     lag = size(candidate.lag or 0)
     problem = f"{candidate.name} lags {lag} behind, more than verify_max_lag_mib ({limit})"
-    if not cluster.has_gate:
+    if not passes_gate(cluster, candidate):
         raise ClusterError(problem, "Wait until it has caught up, or commits could be lost.")
     guards.refuse(problem, "Writes would stop until it has caught up.")
 

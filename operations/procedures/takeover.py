@@ -85,7 +85,8 @@ def _plan(cluster: Cluster, candidate: str | None) -> tuple[str, str]:
     old, new = plan_switchover(members, candidate)
     readiness.require_caught_up(cluster, new)
     run.absent.add(old.name)
-    commits = "No acknowledged commit is" if cluster.has_gate else "Its last commits may be"
+    is_safe = readiness.passes_gate(cluster, new)
+    commits = "No acknowledged commit is" if is_safe else "Its last commits may be"
     warn(
         f"{new.name} takes over without waiting for {old.name}, whose sessions end, also the pooled"
         f" ones. {commits} lost"

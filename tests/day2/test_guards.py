@@ -70,10 +70,13 @@ PREDICTIONS = [
     (MAJOR, {"unstartable": ["node3"]}, "would not start again"),
     (RESTORE, with_fault("space", "node1"), "a second copy"),
 ]
+# The hosts have another durability than the settings.
+NO_QUORUM_COMMIT = {"faults": {"node1": ["asynchronous"], "node3": ["asynchronous", "lag"]}}
 # Going on could lose data.
 DANGERS = [
     (SWITCHOVER, ASYNC | with_fault("lag", "node3"), "node3 lags"),
     (f"{SWITCHOVER} --force", ASYNC | with_fault("lag", "node3"), "node3 lags"),
+    (f"{SWITCHOVER} --force", NO_QUORUM_COMMIT, "node3 lags"),
     ("switchover", with_fault("data", "node1", "node3"), "could not take over (data)"),
     (SWITCHOVER, stopped("node3"), "node3 is not streaming"),
     (SWITCHOVER, {"has_quorum": False}, "no quorum"),

@@ -150,6 +150,8 @@ class Simulation:
             return replace(member, role="replica", state=self.states[name])
         if name == self.primary:
             return replace(member, role="leader", state="running", replayed=None)
+        if self.has(name, "asynchronous"):
+            member = replace(member, role="replica")
         if self.has(name, "lag"):
             return replace(member, lag=1 << 40)
         alone = replace(member, role="replica", state="in archive recovery")
