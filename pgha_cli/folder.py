@@ -36,13 +36,10 @@ def find_inventory(given: str | None) -> Path:
 
 @cache
 def prepare_environment(inventory: Path) -> bool:
-    """Run the project's config.py if the settings may depend on it. Return False if it fails."""
+    """Run the project's config.py. Return False if it fails and the settings may depend on it."""
     folder = project_folder.of(inventory)
     config = folder / "config.py"
     if not project_files.is_configured(folder) or project_files.packages(config) <= WITHOUT_EFFECT:
-        return True
-    # Files that import nothing cannot see what config.py would set up.
-    if not project_files.packages(inventory, *user_files.settings(inventory)):
         return True
     before = {*sys.modules}
     try:
@@ -50,7 +47,8 @@ def prepare_environment(inventory: Path) -> bool:
             runpy.run_path(str(config))
     except (Exception, SystemExit) as error:  # what only own steps need must not prevent a failover
         click.echo(f"Warning: {user_files.mistake(config, error).problem}", err=True)
-        return False
+        # Files that import nothing cannot see what config.py would have set up.
+        return not project_files.packages(inventory, *user_files.settings(inventory))
     finally:
         new = {*sys.modules} - before
         _imported_by_config.update(name for name in new if project_files.is_own(name, folder))

@@ -4,7 +4,7 @@ The name of the CA begins with that of the cluster that has created it, in every
 secrets know their cluster wherever they are stored, and their format stays the same.
 
 They do not know which other clusters use them. So a source also counts as shared if another
-inventory of the project gets it: one in the same folder, or the inventory.py of a folder beside it.
+inventory of the project gets it: one in the same folder, or an inventory.py in a folder nearby.
 """
 
 import os
@@ -29,7 +29,7 @@ from pgha.text import listed
 CA_NAME = re.compile(r"CN=(\S+) CA \d{4}-\d\d-\d\d [0-9a-f]{8}")
 SEPARATE = 'See "Separate two clusters" in docs/pyinfra.md.'
 SCRIPT = re.compile(r"pyinfra\.operations|deploy_cluster|get_group")
-IMPORTS_CLUSTER = re.compile(r"(?m)^from \S+ import (\([^)]*|.*)\bpostgres\b")
+IMPORTS_CLUSTER = re.compile(r"(?m)^from (?:\w*\.)*(\w+) import (?:\([^)]*|.*)\bpostgres\b")
 # In an inventory: a statement that may have data of the cluster, and a source that it names.
 STATEMENT = re.compile(rf"(?m)^(?:_\w*|all|{'|'.join(GROUPS)})\b.*(?:\n+[ \t)\]}}#].*)*")
 PLACE = re.compile(r"""(?m)^[^#\n]*\b(secrets_file|secrets_command)["']? ?[:=] ?(["'])(.+?)\2""")
@@ -120,8 +120,7 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
     names = []
     for path in sorted(own.parent.glob("*.py")):
         text = text_of(path)
-        is_cluster = CLUSTER.search(text) or IMPORTS_CLUSTER.search(text)
-        if path.stem in (own.stem, *imported) or SCRIPT.search(text) or not is_cluster:
+        if path.stem in (own.stem, *imported) or not _is_cluster(text, own):
             continue
         if _gets(source, path, {**common, **groups.get(path.stem, {}), **_places(text)}):
             names.append(path.name)
@@ -129,16 +128,36 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
 
 
 def _in_other_folders(own: Path, source: Source) -> Iterator[str]:
-    """Yield each inventory.py beside the folder of this one that gets the project's source, too."""
+    """Yield each inventory.py nearby that gets the source in the project's settings, too."""
     own = own.resolve()
     project = project_folder.of(own)
-    common = _named_in(text_of(project / "group_data/all.py"))
-    for path in sorted(own.parent.parent.glob("*/inventory.py")):
-        if not common or path.parent == own.parent or project_folder.of(path) != project:
-            continue
-        settings = _named_in(text_of(path.parent / "group_data/all.py")) | _places(text_of(path))
-        if _gets(source, path, common | settings):
-            yield f"{path.parent.name}/{path.name}"
+    common = _named_below(project)
+    if not common:
+        return
+    nearby = {
+        *project.glob("inventory.py"),
+        *project.glob("*/inventory.py"),
+        *own.parent.parent.glob("*/inventory.py"),
+    }
+    for path in sorted(nearby):
+        text = text_of(path)
+        is_other = path.parent != own.parent and _is_cluster(text, own)
+        if is_other and project_folder.of(path) == project:
+            settings = common | _named_below(path.parent) | _places(text)
+            if _gets(source, path, settings):
+                yield os.path.relpath(path, project)
+
+
+def _named_below(folder: Path) -> dict[str, str]:
+    """Return the source that the settings in a folder name for an inventory.py."""
+    files = (folder / "group_data" / name for name in ("all.py", "inventory.py"))
+    return _named_in("\n".join(map(text_of, files)))
+
+
+def _is_cluster(text: str, own: Path) -> bool:
+    """Return whether a file defines or imports the groups of another cluster than that of `own`."""
+    modules = {each[1] for each in IMPORTS_CLUSTER.finditer(text)} - {own.stem}
+    return bool(CLUSTER.search(text) or modules) and not SCRIPT.search(text)
 
 
 def _gets(source: Source, inventory: Path, settings: dict[str, Any]) -> bool:

@@ -153,14 +153,18 @@ def test_inventories_in_folders_of_their_own_can_share_a_command(project):
     (project.path / "inventory.py").unlink()
     for name in ("production", "staging"):
         project.write(f"envs/{name}/inventory.py", text)
+    project.write("envs/web/inventory.py", "web = ['web1']")
+    project.write("envs/production/report.py", "from inventory import postgres")
     commands = "secrets_command = 'cat secrets.yml'\nsecrets_store_command = 'tee secrets.yml'"
     project.write("group_data/all.py", commands)
     rotate = (CALL, "-c", "envs/production", "rotate", "passwords", "-y")
-    assert_refused(project.pgha(*rotate), "also has the secrets of staging/inventory.py")
+    assert_refused(project.pgha(*rotate), "also has the secrets of envs/staging/inventory.py")
     project.write("envs/staging/inventory.py", text.replace("running as _", "fake as _"))
     assert_refused(project.pgha(CALL, "-c", "envs/staging", "plan"), "may have the secrets of")
     project.write("envs/staging/group_data/all.py", "secrets_command = 'cat staging.yml'")
     assert project.pgha(*rotate).code == 0
+    project.write("inventory.py", text)
+    assert_refused(project.pgha(*rotate), "also has the secrets of inventory.py")
 
 
 def test_a_neighbor_may_import_its_hosts(environments):
