@@ -1,12 +1,13 @@
 """Limits for applications, which must not end or refuse the sessions of the cluster itself."""
 
-from pyinfra import host
+from pyinfra import host, state
 
 from facts.postgresql import RoleAdditions, RoleLimits
 from facts.together import Request
 from operations import Commands, operation, postgresql
 from operations.pgbouncer import USER
 from operations.util.reading import read
+from operations.util.screen import say
 from pgha.cluster import Node
 
 ROLES = [*postgresql.SYSTEM_ROLES, USER]
@@ -19,8 +20,11 @@ def exempt_roles(node: Node) -> Commands:
     They are exempt from limits: a backup needs one session for hours, and an idle one while it
     copies files.
     """
-    answers = (read(fact, **arguments) for fact, arguments in requests(node))
-    statements = [statement for answer in answers for statement in answer or ()]
+    additions, limits = (read(fact, **arguments) or [] for fact, arguments in requests(node))
+    if state.is_executing:
+        for statement in additions:  # a person may want to grant this to another role
+            say(statement)
+    statements = [*additions, *limits]
     if statements:
         # The replicas may need these privileges before they can confirm a commit.
         yield postgresql.sql(node, ["SET synchronous_commit = local;", *statements])
