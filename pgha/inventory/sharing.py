@@ -30,6 +30,7 @@ CA_NAME = re.compile(r"CN=(\S+) CA \d{4}-\d\d-\d\d [0-9a-f]{8}")
 SEPARATE = 'See "Separate two clusters" in docs/pyinfra.md.'
 SCRIPT = re.compile(r"pyinfra\.operations|deploy_cluster|get_group")
 IMPORTS_CLUSTER = re.compile(r"(?m)^from (?:\w*\.)*(\w+) import (?:\([^)]*|.*)\bpostgres\b")
+MAY_BE_CLUSTER = re.compile(r"\bpostgres\b|import \*|pgha\.inventory")  # of an inventory.py
 # In an inventory: a statement that may have data of the cluster, and a source that it names.
 STATEMENT = re.compile(rf"(?m)^(?:_\w*|all|{'|'.join(GROUPS)})\b.*(?:\n+[ \t)\]}}#].*)*")
 PLACE = re.compile(r"""(?m)^[^#\n]*\b(secrets_file|secrets_command)["']? ?[:=] ?(["'])(.+?)\2""")
@@ -131,8 +132,7 @@ def _in_other_folders(own: Path, source: Source) -> Iterator[str]:
     """Yield each inventory.py nearby that gets the source in the project's settings, too."""
     own = own.resolve()
     project = project_folder.of(own)
-    common = _named_below(project)
-    if not common:
+    if not _named_for_inventory_py(project):
         return
     nearby = {
         *project.glob("inventory.py"),
@@ -141,16 +141,16 @@ def _in_other_folders(own: Path, source: Source) -> Iterator[str]:
     }
     for path in sorted(nearby):
         text = text_of(path)
-        is_other = path.parent != own.parent and _is_cluster(text, own)
+        is_other = path.parent != own.parent and MAY_BE_CLUSTER.search(text)
         if is_other and project_folder.of(path) == project:
-            settings = common | _named_below(path.parent) | _places(text)
+            settings = _named_for_inventory_py(project, path.parent) | _places(text)
             if _gets(source, path, settings):
                 yield os.path.relpath(path, project)
 
 
-def _named_below(folder: Path) -> dict[str, str]:
-    """Return the source that the settings in a folder name for an inventory.py."""
-    files = (folder / "group_data" / name for name in ("all.py", "inventory.py"))
+def _named_for_inventory_py(*folders: Path) -> dict[str, str]:
+    """Return the source that the settings in some folders name. A group overrides `all`."""
+    files = [each / "group_data" / name for name in ("all.py", "inventory.py") for each in folders]
     return _named_in("\n".join(map(text_of, files)))
 
 

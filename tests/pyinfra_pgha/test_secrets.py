@@ -163,8 +163,11 @@ def test_inventories_in_folders_of_their_own_can_share_a_command(project):
     assert_refused(project.pgha(CALL, "-c", "envs/staging", "plan"), "may have the secrets of")
     project.write("envs/staging/group_data/all.py", "secrets_command = 'cat staging.yml'")
     assert project.pgha(*rotate).code == 0
-    project.write("inventory.py", text)
+    project.write("inventory.py", "from hosts import *")
     assert_refused(project.pgha(*rotate), "also has the secrets of inventory.py")
+    (project.path / "inventory.py").unlink()
+    project.write("group_data/inventory.py", commands)  # it overrides the all.py of staging
+    assert_refused(project.pgha(*rotate), "envs/staging/inventory.py")
 
 
 def test_a_neighbor_may_import_its_hosts(environments):
