@@ -76,7 +76,7 @@ def is_own(module: str, folder: Path) -> bool:
 
 def text_of(file: Path) -> str:
     try:
-        return file.read_text(errors="replace")
+        return file.read_text(encoding="utf-8-sig", errors="replace")
     except OSError:
         return ""
 
