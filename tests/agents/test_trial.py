@@ -103,6 +103,7 @@ def test_a_data_directory_that_others_can_read_is_refused(server):
 def test_the_service_repeats_a_passed_trial_only_after_a_change(server):
     program = f"""{TRIAL}
 settings = model.Settings(sys.argv[1], "", 0, "", 0, {{}}, {{}}, {{}})
+trial._last_passes.clear()
 trial.VALID_SECONDS, runs, run = 10**12, [], trial.Trial.run
 trial.Trial.run = lambda self: runs.append(self) or run(self)
 for line in ("", "", "work_mem = much\\n", ""):
