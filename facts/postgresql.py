@@ -151,7 +151,8 @@ SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'role', EXISTS (
         SELECT FROM pg_authid r, p JOIN pg_namespace n ON n.oid = pronamespace
-        WHERE rolname = 'pgbouncer' AND {IS_SERVICE} AND has_schema_privilege(r.oid, n.oid, 'USAGE')
+        WHERE rolname = 'pgbouncer' AND {IS_SERVICE}
+        AND (r.oid, 'USAGE') IN (SELECT grantee, privilege_type FROM aclexplode(nspacl))
         AND prosecdef AND proowner = 'postgres'::regrole AND nspowner = proowner
         AND (NOT has_database_privilege('public', 'postgres', 'TEMP') OR {HAS_APPLICATIONS})),
     'source', (SELECT prosrc FROM p),

@@ -63,6 +63,13 @@ def test_default_privileges_and_views_do_not_stop_a_repair(server):
     server.sql(f"CREATE VIEW v AS SELECT * FROM pgbouncer.verifier('app'); {GRANT}")
 
 
+@pytest.mark.parametrize("other", ["pg_read_all_data", "pg_write_all_data"])
+def test_a_membership_does_not_hide_a_revoked_privilege(server, other):
+    server.sql(f"{GRANT} REVOKE USAGE ON SCHEMA pgbouncer FROM pgbouncer")
+    server.sql(f"GRANT {other} TO pgbouncer")
+    assert not is_granted(access(server))
+
+
 def test_a_changed_search_path_is_noticed(server):
     server.sql(f"{GRANT} ALTER FUNCTION pgbouncer.verifier SET search_path = pg_catalog")
     assert not is_granted(access(server))
