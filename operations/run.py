@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 import click
+import gevent
 from pyinfra import host, inventory, state
 from pyinfra.api import Inventory
 
@@ -302,14 +303,18 @@ def finish() -> None:
         sys.exit(_exit_status[0])
 
 
-def interrupt(*_: object) -> NoReturn:
+def interrupt(*_: object) -> None:
     """End this run after Ctrl-C."""
     click.echo(
         f"interrupted\n    HINT: Look at `{command('status')}`. If the work is not complete, run"
         " the same command again.",
         file=terminal(),
     )
-    sys.exit(INTERRUPTED)
+    if gevent.getcurrent() is gevent.get_hub():
+        # An exception would lose the event that gevent is delivering, such as the end of a process.
+        gevent.spawn(sys.exit, INTERRUPTED)
+    else:
+        sys.exit(INTERRUPTED)
 
 
 def require_hosts() -> None:

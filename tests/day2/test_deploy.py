@@ -6,6 +6,8 @@ import json
 import re
 import shutil
 import stat
+import subprocess
+import sys
 from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
@@ -14,6 +16,7 @@ from typing import Any
 import pytest
 import yaml
 
+from pgha import PROJECT
 from pgha.secrets import NAMES
 from tests.support.clusters import BUCKET, FIVE_HOSTS, OFFSITE, SECRET_VALUES, SECRETS
 from tests.support.scripts import (
@@ -583,11 +586,40 @@ def test_an_invalid_secrets_file_is_refused(
 
 
 def test_ctrl_c_fails_and_says_what_to_do() -> None:
-    run = pyinfra(
-        FAKE, "deploy.py", "-y", "--data", "secrets_command=sh -c 'kill -INT $PPID; sleep 5'"
-    )
-    assert run.code == 130
+    # Python ignores a signal's exception in the hooks of fork(), so the command waits until pyinfra
+    # has closed its input and sleeps.
+    waits = 'cat; until grep -q "^State:.S" /proc/$PPID/status; do :; done'
+    command = f"sh -c '{waits}; kill -INT $PPID; sleep 5'"
+    run = pyinfra(FAKE, "deploy.py", "-y", "--data", f"secrets_command={command}")
+    assert run.code == 130, run.stderr
     assert "interrupted\n    HINT: Look at `day2/status.py`." in run.stderr
+
+
+CTRL_C_DURING_AN_EVENT = """
+import signal
+import gevent.event
+from operations import run
+
+signal.signal(signal.SIGINT, run.interrupt)
+ended = gevent.event.Event()
+
+def deliver():
+    signal.raise_signal(signal.SIGINT)
+    ended.set()
+
+gevent.get_hub().loop.run_callback(deliver)
+try:
+    gevent.sleep(30)
+finally:
+    ended.wait()  # as subprocess.run waits for its process
+"""
+
+
+def test_ctrl_c_loses_no_event_that_the_cleanup_waits_for() -> None:
+    command = [sys.executable, "-c", CTRL_C_DURING_AN_EVENT]
+    done = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=False)
+    assert done.returncode == 130, done.stderr
+    assert "Traceback" not in done.stderr
 
 
 def test_patroni_gets_no_password_that_etcd_lacks(secrets_file: Path) -> None:
