@@ -30,7 +30,7 @@ _HINT = re.compile(r"\bHINT: +(?P<message>.+)")
 _SESSION = re.compile(
     r"the database system is |terminating |canceling |no pg_hba|pg_hba\.conf rejects |"
     r"password authentication failed|(role|database) \".*\" does not exist|sorry, too many|"
-    r"permission denied for database |"
+    r"permission denied for database |connection to client lost|"
     r"remaining connection slots|connection requires|certificate authentication failed|"
     r".*Connection refused|.*FATAL: +the database system is "
 )

@@ -52,6 +52,7 @@ LOGS: dict[str, tuple[list[str], Cause]] = {
         ],
         Cause(),
     ),
+    "a_killed_client": ([f"{START}FATAL:  connection to client lost"], Cause()),
     "failed_queries": ([f'{START}ERROR:  relation "orders" does not exist'], Cause()),
     "error_of_patroni": (
         ["2026-12-17 20:59:20,001 ERROR: failed to bootstrap from leader 'node1'"],
