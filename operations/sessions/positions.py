@@ -51,7 +51,8 @@ def compare(cluster: Cluster) -> None:
             errors[name] = f"{name}: {printable(''.join(output[-1:])) or 'no answer'}"
     hint = AGAIN
     if members:
-        click.echo("\n".join([*positions.rows(members), ""]))
+        unread = [f"{name} could not be read." for name in errors]
+        click.echo("\n".join([*positions.rows(members), *unread, ""]))
         dedicated = [member.name for member in cluster.postgres_members if member.is_dedicated]
         name = positions.right_primary(members, dedicated)
         if not errors:
