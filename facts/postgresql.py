@@ -178,6 +178,8 @@ SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'exists', EXISTS (SELECT FROM pg_authid WHERE rolname = 'monitoring' AND {IS_SERVICE}
                       AND pg_has_role(oid, 'pg_monitor', 'USAGE')
+                      AND (oid, 'pg_monitor'::regrole) IN (
+                          SELECT member, roleid FROM pg_auth_members)
                       AND oid IN (SELECT grantee FROM pg_database, aclexplode(datacl)
                                   WHERE datname = 'postgres' AND privilege_type = 'CONNECT')))
 """  # noqa: S608
@@ -218,8 +220,8 @@ SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
     AND NOT ({IS_ORDINARY} AND rolreplication = (rolname = 'replicator'))
     UNION SELECT format('GRANT EXECUTE ON FUNCTION %s TO rewind_user;', name)
     FROM own, unnest(ARRAY{REWIND_FUNCTIONS}) name
-    WHERE rolname = 'rewind_user'
-    AND (rolsuper OR NOT has_function_privilege(own.oid, name, 'EXECUTE'))
+    WHERE rolname = 'rewind_user' AND own.oid NOT IN (
+        SELECT grantee FROM pg_proc, aclexplode(proacl) WHERE pg_proc.oid = name::regprocedure)
 ) AS statements (statement) WHERE NOT pg_is_in_recovery()
 """  # noqa: S608
 

@@ -203,6 +203,11 @@ class Cluster(Settings):
         """Return the networks that may read metrics. Without any, nothing exports them."""
         return unique(cidrs(self.group("monitoring")), tuple(map(str, self.monitoring.networks)))
 
+    @property
+    def has_monitoring_role(self) -> bool:
+        """A following site is read-only, so the writing one creates the role for both."""
+        return bool(self.monitors or (self.other and self.other.monitors))
+
     def exporters(self, host: Host) -> dict[str, int]:
         """Return what exports metrics on a host at a port of its own, with this port."""
         runs = {

@@ -15,9 +15,7 @@ from pgha.cluster import Node
 def deploy(node: Node) -> None:
     """Export this host's metrics; on a host of the group monitoring, collect those of all hosts."""
     exporters.remove_unused(node=node)
-    # A following site is read-only, so the writing one creates the role for both.
-    sites = filter(None, (node.cluster, node.cluster.other))
-    if node.is_postgres and any(each.monitors for each in sites):
+    if node.is_postgres and node.cluster.has_monitoring_role:
         exporters.create_role(node=node)
     own_metrics.export_disks(node=node)
     if not node.cluster.monitors:

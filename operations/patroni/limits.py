@@ -35,7 +35,7 @@ def exempt_roles(node: Node) -> Commands:
 def requests(node: Node) -> list[Request]:
     """Return the facts that `exempt_roles` reads."""
     services = [role for role in ROLES if role != "postgres"]
-    services += ["monitoring"] if node.cluster.monitors else []
+    services += ["monitoring"] if node.cluster.has_monitoring_role else []
     return [
         (RoleAdditions, {**node.server, "roles": services}),
         (RoleLimits, {**node.server, "roles": ROLES}),

@@ -11,6 +11,7 @@ from facts.postgresql import (
     FileParameters,
     MonitoringRole,
     PoolerAccess,
+    RoleLimits,
 )
 from operations import pgbouncer, postgresql
 from operations.checks import drift
@@ -113,6 +114,23 @@ def test_a_deploy_notices_and_repairs_each_change_of_its_own_objects() -> None:
             assert deploy(server), change
             assert dump(server) == intact, change
         assert not deploy(server)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "GRANT EXECUTE ON FUNCTION pg_read_binary_file(text) TO app; GRANT app TO rewind_user;"
+        " REVOKE EXECUTE ON FUNCTION pg_read_binary_file(text) FROM rewind_user",
+        "GRANT pg_monitor TO app; GRANT app TO monitoring; REVOKE pg_monitor FROM monitoring",
+    ],
+)
+def test_a_membership_hides_no_revoked_privilege(change: str) -> None:
+    with running_server() as server:
+        server.sql("CREATE ROLE app")
+        deploy(server)
+        server.sql(change)
+        limited = ask(server, RoleLimits, limits.ROLES)
+        assert limited or not ask(server, MonitoringRole)["exists"]
 
 
 def test_a_deploy_keeps_what_is_the_users_own() -> None:
