@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+from pgha.inventory import sharing
 from pgha.secrets import store
 from tests.pyinfra_pgha.projects import APP, CALL, HEAD, assert_refused
 from tests.support.clusters import ROOT
@@ -153,7 +154,7 @@ def test_inventories_in_folders_of_their_own_can_share_a_command(project):
     (project.path / "inventory.py").unlink()
     for name in ("production", "staging"):
         project.write(f"envs/{name}/inventory.py", text)
-    project.write("envs/web/inventory.py", "web = ['web1']")
+    project.write("envs/web/inventory.py", "web = [('web1', {'url': 'postgres://db'})]")
     project.write("envs/production/report.py", "from inventory import postgres")
     commands = "secrets_command = 'cat secrets.yml'\nsecrets_store_command = 'tee secrets.yml'"
     project.write("group_data/all.py", commands)
@@ -163,6 +164,7 @@ def test_inventories_in_folders_of_their_own_can_share_a_command(project):
     assert_refused(project.pgha(CALL, "-c", "envs/staging", "plan"), "may have the secrets of")
     project.write("envs/staging/group_data/all.py", "secrets_command = 'cat staging.yml'")
     assert project.pgha(*rotate).code == 0
+    project.write("hosts.py", text)
     project.write("inventory.py", "from hosts import *")
     assert_refused(project.pgha(*rotate), "also has the secrets of inventory.py")
     (project.path / "inventory.py").unlink()
@@ -174,6 +176,34 @@ def test_a_neighbor_may_import_its_hosts(environments):
     shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
     environments.write("inventories/staging.py", "from hosts import (\n    etcd,\n    postgres,\n)")
     assert_refused(deploy(environments, "production", *ROTATE), "also has the secrets of staging")
+
+
+HOSTS = "_ssh = {}\npostgres = ['db1']\netcd = postgres\n"
+
+
+@pytest.mark.parametrize(
+    ("own", "other", "is_neighbor"),
+    [
+        (f"from other import _ssh\n{HOSTS}", HOSTS, True),
+        (f"from other import *\n{HOSTS}", HOSTS, True),
+        (HOSTS, "from sites.hosts import *", True),
+        (HOSTS, HOSTS.replace("postgres =", "postgres: list[str] ="), True),
+        (HOSTS, "from own import *", False),
+        (HOSTS, "from os.path import *", False),
+        ("from other import *", HOSTS, False),
+        ("import other\npostgres = etcd = other.postgres", HOSTS, False),
+        ("from other import etcd, postgres\npostgres = (postgres, {})", HOSTS, False),
+        (f"import other\n{HOSTS}", "def of():\n  postgres = 1\n  etcd = 2", False),
+    ],
+)
+def test_only_a_file_with_other_groups_is_a_neighbor(tmp_path, own, other, is_neighbor):
+    (tmp_path / "sites").mkdir()
+    files = {"own.py": own, "other.py": other, "sites/hosts.py": HOSTS, "secrets.yml": ""}
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    source = store.source({}, {}, tmp_path, "own")
+    found = sharing.neighbors(tmp_path / "own.py", source, {"all": {}})
+    assert found == ["other.py"] * is_neighbor
 
 
 def test_the_common_file_of_another_cluster_is_no_copy(environments):
