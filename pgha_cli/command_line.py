@@ -187,6 +187,7 @@ def inventory() -> Path:
     """Return the inventory of the cluster that this command is about."""
     path = folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
     modules.separate(project_folder.of(path))  # as in pyinfra, it may import those of its project
+    sys.path.append(str(path.parent))
     return path
 
 

@@ -52,6 +52,15 @@ def test_pgha_reads_the_settings_and_the_script_that_pyinfra_reads(project, inve
     assert ":5555/" in (project.path / "env").read_text()
 
 
+def test_an_inventory_in_a_subfolder_can_import_a_file_beside_it(project):
+    move_inventory(project, "inventories/production.py")
+    project.write("inventories/common.py", "")
+    inventory = project.path / "inventories/production.py"
+    inventory.write_text(f"{inventory.read_text()}import common as _common\n")
+    run = project.run("pgha", "-c", "inventories/production.py", "password", "app")
+    assert (run.code, run.stdout.strip()) == (0, PASSWORD), run.stderr
+
+
 def test_the_search_for_the_project_ends_with_the_repository(tmp_path):
     inventory = tmp_path / "repository/inventories/production.py"
     inventory.parent.mkdir(parents=True)
