@@ -1,5 +1,6 @@
 """What has to happen before pyinfra connects. A config.py starts this: ours, or a project's."""
 
+import gc
 import signal
 
 import click
@@ -19,6 +20,7 @@ from pgha.hosts import GROUPS
 
 def begin(context: click.Context) -> None:
     """Configure pyinfra for the run whose options the context has."""
+    gc.freeze()  # or Python would search all imported modules for garbage, also at its exit
     _prepare_logins()
     run.start(context.params)
     patches.after_inventory(patches.remember_group_data)

@@ -40,6 +40,9 @@ def configure(context: click.Context) -> None:
 
     # Before other modules write their hints.
     tasks.own_script = next(iter(calling), "" if ours else str(words[-1 if scripts else 0]))
+    from operations.internals import patches
+
+    patches.remember_argument_types()  # the class of each fact needs them, too
     from operations import startup
 
     if calling or ours:
