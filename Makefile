@@ -92,6 +92,9 @@ test-shard: .venv/ready $(BIN)/promtool  ## 25 min: run the suites that CI runs 
 test-all: lint unit unit-slow  ## 19 h: run every suite, or some: SUITES="sites el8"; it can be resumed
 	$(call run_suites,$(SUITES))
 
+test-table: .venv/ready  ## seconds: print the last result of each suite of test-all, with its commit
+	@$(BIN)/python -m tests.suites --table
+
 ##: One area
 
 journey: HOSTS :=

@@ -5,7 +5,8 @@
 A failure stops nothing. After an interruption or a failure, the same command continues: it skips
 what has passed with the same files. With names, only the suites that contain one of them run.
 A name such as 3/8 stands for the third of eight parts, for eight machines. The names shard-3
-and next stand for shards (tests/shards.py).
+and next stand for shards (tests/shards.py). --table runs nothing, and prints the last
+result of each suite.
 """
 
 import hashlib
@@ -16,7 +17,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 from tests import shards
@@ -44,14 +45,19 @@ class Suite:
 class Result:
     """How a suite has ended.
 
-    + version: of the files that it depends on
+    + version: of the files that it depends on; "" if the next command has to run it again
     + summary: as pytest prints it, such as "1 failed, 7 passed"
+    + commit: ends with + if files had changed since
     """
 
     version: str
     passed: bool
     summary: str
     seconds: float
+    commit: str = ""
+
+
+NO_RESULT = Result("", False, "", 0)
 
 
 def suites() -> list[Suite]:
@@ -86,9 +92,14 @@ def version(suite: Suite) -> str:
     return hashlib.sha256(b"".join(p.read_bytes() for p in [*shared, suite.module])).hexdigest()
 
 
+def commit() -> str:
+    describe = ["git", "describe", "--always", "--exclude=*", "--abbrev=8", "--dirty=+"]
+    return subprocess.check_output(describe, cwd=ROOT, text=True).strip()
+
+
 def run(suite: Suite) -> Result:
     command = [sys.executable, "-m", "pytest", "-v", "--tb=short", "--durations=0"]
-    began, files = time.monotonic(), version(suite)
+    began, files, checked_out = time.monotonic(), version(suite), commit()
     with suite.log.open("w") as log:
         status = subprocess.run(
             [*command, *suite.options, str(suite.module)], cwd=ROOT, env=os.environ | TESTBED,
@@ -97,13 +108,16 @@ def run(suite: Suite) -> Result:
     last = suite.log.read_text(errors="replace").strip().rpartition("\n")[2]
     counts = re.findall(r"\d+ (?:passed|failed|skipped|errors?)", last)
     passed = status == 0 and "passed" in last  # pytest also succeeds if it skips every test
-    return Result(files, passed, ", ".join(counts) or "no result", time.monotonic() - began)
+    summary = ", ".join(counts) or "no result"
+    return Result(files, passed, summary, time.monotonic() - began, checked_out)
 
 
 def line(name: str, result: Result) -> str:
+    if result is NO_RESULT:
+        return f"{name:<26} has not run"
     minutes, seconds = divmod(round(result.seconds), 60)
     outcome = "passed" if result.passed else "FAILED"
-    return f"{name:<26} {outcome}  {minutes:>3}:{seconds:02}  {result.summary}"
+    return f"{name:<26} {outcome}  {minutes:>4}:{seconds:02}  {result.commit:<9}  {result.summary}"
 
 
 def table(results: Mapping[str, Result]) -> str:
@@ -116,10 +130,28 @@ def table(results: Mapping[str, Result]) -> str:
     return "\n".join(line(*row) for row in [*results.items(), ("all", total)])
 
 
-def main(names: Sequence[str]) -> int:
-    RESULTS.mkdir(parents=True, exist_ok=True)
+def read_results() -> dict[str, Result]:
     file = RESULTS / "results.json"
     saved = json.loads(file.read_text()) if file.exists() else {}
+    return {name: Result(**values) for name, values in saved.items()}
+
+
+def save(results: Mapping[str, Result]) -> None:
+    saved = {name: asdict(result) for name, result in {**read_results(), **results}.items()}
+    (RESULTS / "results.json").write_text(json.dumps(saved))
+
+
+def print_last_results() -> int:
+    saved = read_results()
+    results = {suite.name: saved.get(suite.name, NO_RESULT) for suite in suites()}
+    print(table(results))
+    return 0 if all(result.passed for result in results.values()) else 1
+
+
+def main(names: Sequence[str]) -> int:
+    if "--table" in names:
+        return print_last_results()
+    RESULTS.mkdir(parents=True, exist_ok=True)
     chosen = choose(names)
     if not chosen:
         sys.exit(
@@ -127,13 +159,12 @@ def main(names: Sequence[str]) -> int:
         )
     results = {}
     for number, suite in enumerate(chosen, 1):
-        earlier = Result(**saved[suite.name]) if suite.name in saved else None
+        earlier = read_results().get(suite.name)
         is_done = earlier and earlier.passed and earlier.version == version(suite)
         progress = "has passed before" if is_done else f"{time.strftime('%H:%M')}, see {suite.log}"
         print(f"[{number}/{len(chosen)}] {suite.name}: {progress}", flush=True)
         results[suite.name] = result = earlier if earlier and is_done else run(suite)
-        saved[suite.name] = asdict(result)
-        file.write_text(json.dumps(saved))
+        save({suite.name: result})
         if not result.passed and os.environ.get("CI"):  # its files are gone after the run
             print(*suite.log.read_text(errors="replace").splitlines()[-200:], sep="\n")
         print(f"    {line(suite.name, result)}", flush=True)
@@ -141,7 +172,7 @@ def main(names: Sequence[str]) -> int:
     if not all(result.passed for result in results.values()):
         print("\nThe same command runs the failed suites again.")
         return 1
-    file.write_text(json.dumps({name: saved[name] for name in saved.keys() - results.keys()}))
+    save({name: replace(result, version="") for name, result in results.items()})
     return 0
 
 

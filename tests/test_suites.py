@@ -34,6 +34,15 @@ def test_a_failure_stops_nothing_and_only_it_runs_again(
     assert suites.main([]) == 0
     assert (tmp_path / "runs").read_text() == "first second first "
 
+    assert suites.main(["second"]) == 0  # after a complete success, all begins again
+    both.append(write("third", True))
+    capsys.readouterr()
+    assert suites.main(["--table"]) == 1
+    first, second, third, _ = (line.split() for line in capsys.readouterr().out.splitlines())
+    assert [(row[1], row[3]) for row in (first, second)] == [("passed", suites.commit())] * 2
+    assert third[-3:] == ["has", "not", "run"]
+    assert (tmp_path / "runs").read_text() == "first second first second "
+
 
 def test_a_suite_that_skips_all_tests_has_not_passed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
