@@ -10,7 +10,7 @@ DATABASE = ["192.0.2.11", "192.0.2.12", "192.0.2.13"]
 HAPROXY, BACKUP = "192.0.2.31", "192.0.2.41"
 PUBLIC = ["203.0.113.11", "203.0.113.12", "203.0.113.13"]
 # What an inventory contains if it describes a cluster, itself or by a file of Terraform.
-_GROUP = r"(?=(?s:.*)^[^#\n]*\b{}\b[\w ,]*(?:: .+)?=)"
+_GROUP = r"(?=(?s:.*)^(?:[^#\n]*\b{0}\b[\w ,]*|{0}: [^=\n]+)=)"
 CLUSTER = re.compile(
     rf"\A{_GROUP.format('postgres')}{_GROUP.format('etcd')}|^[^#\n]*pgha\.inventory", re.MULTILINE
 )

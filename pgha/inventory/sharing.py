@@ -9,7 +9,7 @@ inventory of the project gets it: one in the same folder, or an inventory.py in 
 
 import os
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -31,7 +31,10 @@ SEPARATE = 'See "Separate two clusters" in docs/pyinfra.md.'
 SCRIPT = re.compile(r"pyinfra\.operations|deploy_cluster|get_group")
 IMPORTS_CLUSTER = re.compile(r"(?m)^from (?:\w*\.)*(\w+) import (?:\([^)]*|.*)\bpostgres\b")
 IMPORTS_ALL = re.compile(r"(?m)^from \.*([\w.]+) import \*")
-SETS_POSTGRES = re.compile(r"(?m)^postgres\b.*=")
+# A name such as _ssh is no group, so it may come from the inventory of another cluster.
+IMPORTS_PART = re.compile(r"(?m)^(?:from|import) (?:\w*\.)*(\w+)\b(?! import _)")
+# For an inventory.py, anything but a comment or a URL is enough.
+MAY_BE_CLUSTER = re.compile(r"(?m)^[^#\n]*(\bpostgres\b(?!://|@)|import \*|pgha\.inventory)")
 # In an inventory: a statement that may have data of the cluster, and a source that it names.
 STATEMENT = re.compile(rf"(?m)^(?:_\w*|all|{'|'.join(GROUPS)})\b.*(?:\n+[ \t)\]}}#].*)*")
 PLACE = re.compile(r"""(?m)^[^#\n]*\b(secrets_file|secrets_command)["']? ?[:=] ?(["'])(.+?)\2""")
@@ -118,11 +121,15 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
     common = {name: groups["all"].get(name) for name in store.SETTINGS}
     if not _is_for_all(str(common["secrets_command"] or common["secrets_file"]), own):
         common = {}
+    parts = {own.stem, *IMPORTS_PART.findall(text_of(own)), *IMPORTS_CLUSTER.findall(text_of(own))}
     names = []
     for path in sorted(own.parent.glob("*.py")):
-        if path.stem == own.stem or _is_part_of(own, path) or not _is_cluster(path, own):
+        text = text_of(path)
+        if path.stem in parts or SCRIPT.search(text):
             continue
-        if _gets(source, path, {**common, **groups.get(path.stem, {}), **_places(path)}):
+        if not _is_cluster("\n".join([text, *_imported_in_whole(path, parts)]), own):
+            continue
+        if _gets(source, path, {**common, **groups.get(path.stem, {}), **_places(text)}):
             names.append(path.name)
     return [*names, *_in_other_folders(own, source)]
 
@@ -139,9 +146,10 @@ def _in_other_folders(own: Path, source: Source) -> Iterator[str]:
         *own.parent.parent.glob("*/inventory.py"),
     }
     for path in sorted(nearby):
-        is_other = path.parent != own.parent and _is_cluster(path, own)
+        text = text_of(path)
+        is_other = path.parent != own.parent and MAY_BE_CLUSTER.search(text)
         if is_other and project_folder.of(path) == project:
-            settings = _named_for_inventory_py(project, path.parent) | _places(path)
+            settings = _named_for_inventory_py(project, path.parent) | _places(text)
             if _gets(source, path, settings):
                 yield os.path.relpath(path, project)
 
@@ -152,24 +160,17 @@ def _named_for_inventory_py(*folders: Path) -> dict[str, str]:
     return _named_in("\n".join(map(text_of, files)))
 
 
-def _is_part_of(own: Path, file: Path) -> bool:
-    """Return whether an inventory imports a file, unless each has its own group postgres."""
-    text, name = text_of(own), re.escape(file.stem)
-    if SETS_POSTGRES.search(text) and SETS_POSTGRES.search(text_of(file)):
-        return bool(re.search(rf"\b{name}(\.| import (\([^)]*|.*))\bpostgres\b", text))
-    return bool(re.search(rf"(?m)^(from|import) (\w*\.)*{name}\b", text))
+def _imported_in_whole(file: Path, left_out: Collection[str]) -> list[str]:
+    """Return the text of each module of the project that a file imports with *."""
+    names = [f"{module.replace('.', '/')}.py" for module in IMPORTS_ALL.findall(text_of(file))]
+    paths = (folder / name for name in names for folder in (file.parent, project_folder.of(file)))
+    return [text_of(path) for path in paths if path.stem not in left_out]
 
 
-def _is_cluster(file: Path, own: Path) -> bool:
+def _is_cluster(text: str, own: Path) -> bool:
     """Return whether a file defines or imports the groups of another cluster than that of `own`."""
-    text = text_of(file)
-    if SCRIPT.search(text):
-        return False
-    if CLUSTER.search(text) or {*IMPORTS_CLUSTER.findall(text)} - {own.stem}:
-        return True
-    names = [f"{module.replace('.', '/')}.py" for module in IMPORTS_ALL.findall(text)]
-    imported = [folder / name for name in names for folder in (file.parent, project_folder.of(own))]
-    return any(CLUSTER.search(text_of(each)) for each in imported if each.stem != own.stem)
+    modules = {each[1] for each in IMPORTS_CLUSTER.finditer(text)} - {own.stem}
+    return bool(CLUSTER.search(text) or modules)
 
 
 def _gets(source: Source, inventory: Path, settings: dict[str, Any]) -> bool:
@@ -189,8 +190,8 @@ def _is_for_all(place: str, own: Path) -> bool:
     return not (_has_word(place, own.stem) or place in text_of(own))
 
 
-def _places(inventory: Path) -> dict[str, str]:
-    return _named_in("\n".join(STATEMENT.findall(text_of(inventory))))
+def _places(inventory: str) -> dict[str, str]:
+    return _named_in("\n".join(STATEMENT.findall(inventory)))
 
 
 def _named_in(text: str) -> dict[str, str]:

@@ -164,9 +164,9 @@ def test_inventories_in_folders_of_their_own_can_share_a_command(project):
     assert_refused(project.pgha(CALL, "-c", "envs/staging", "plan"), "may have the secrets of")
     project.write("envs/staging/group_data/all.py", "secrets_command = 'cat staging.yml'")
     assert project.pgha(*rotate).code == 0
-    project.write("hosts.py", text)
-    project.write("inventory.py", "from hosts import *")
-    assert_refused(project.pgha(*rotate), "also has the secrets of inventory.py")
+    for groups in ("from hosts import *", "(postgres, etcd) = get_groups()"):
+        project.write("inventory.py", groups)
+        assert_refused(project.pgha(*rotate), "also has the secrets of inventory.py")
     (project.path / "inventory.py").unlink()
     project.write("group_data/inventory.py", commands)  # it overrides the all.py of staging
     assert_refused(project.pgha(*rotate), "envs/staging/inventory.py")
@@ -185,14 +185,16 @@ HOSTS = "_ssh = {}\npostgres = ['db1']\netcd = postgres\n"
     ("own", "other", "is_neighbor"),
     [
         (f"from other import _ssh\n{HOSTS}", HOSTS, True),
-        (f"from other import *\n{HOSTS}", HOSTS, True),
+        (f"from other import _ssh\n{HOSTS}", "from pgha.inventory import terraform", True),
         (HOSTS, "from sites.hosts import *", True),
         (HOSTS, HOSTS.replace("postgres =", "postgres: list[str] ="), True),
         (HOSTS, "from own import *", False),
         (HOSTS, "from os.path import *", False),
         ("from other import *", HOSTS, False),
-        ("import other\npostgres = etcd = other.postgres", HOSTS, False),
-        ("from other import etcd, postgres\npostgres = (postgres, {})", HOSTS, False),
+        ("from sites.hosts import *", "from sites.hosts import *", False),
+        (HOSTS, "class Ports:\n  postgres: int = 5432\n  etcd: int = 2379", False),
+        ("import other as _other\npostgres = etcd = _other.postgres", HOSTS, False),
+        ("from other import _ssh, etcd, postgres\npostgres = (postgres, {})", HOSTS, False),
         (f"import other\n{HOSTS}", "def of():\n  postgres = 1\n  etcd = 2", False),
     ],
 )
