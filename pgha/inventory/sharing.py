@@ -31,8 +31,8 @@ SEPARATE = 'See "Separate two clusters" in docs/pyinfra.md.'
 SCRIPT = re.compile(r"pyinfra\.operations|deploy_cluster|get_group")
 IMPORTS_CLUSTER = re.compile(r"(?m)^from (?:\w*\.)*(\w+) import (?:\([^)]*|.*)\bpostgres\b")
 IMPORTS_ALL = re.compile(r"(?m)^from \.*([\w.]+) import \*")
-# A name such as _ssh is no group, so it may come from the inventory of another cluster.
-IMPORTS_PART = re.compile(r"(?m)^(?:from|import) (?:\w*\.)*(\w+)\b(?! import _)")
+# The login alone may come from the inventory of another cluster.
+IMPORTS_PART = re.compile(r"(?m)^(?:from|import) (?:\w*\.)*(\w+)\b(?! import _ssh *(?:#|$))")
 # For an inventory.py, anything but a comment or a URL is enough.
 MAY_BE_CLUSTER = re.compile(r"(?m)^[^#\n]*(\bpostgres\b(?!://|@)|import \*|pgha\.inventory)")
 # In an inventory: a statement that may have data of the cluster, and a source that it names.
@@ -124,10 +124,10 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
     parts = {own.stem, *IMPORTS_PART.findall(text_of(own)), *IMPORTS_CLUSTER.findall(text_of(own))}
     names = []
     for path in sorted(own.parent.glob("*.py")):
-        text = text_of(path)
-        if path.stem in parts or SCRIPT.search(text):
+        if path.stem in parts or SCRIPT.search(text_of(path)):
             continue
-        if not _is_cluster("\n".join([text, *_imported_in_whole(path, parts)]), own):
+        text = "\n".join([*_imported_in_whole(path, parts), text_of(path)])
+        if not _is_cluster(text, own):
             continue
         if _gets(source, path, {**common, **groups.get(path.stem, {}), **_places(text)}):
             names.append(path.name)
@@ -161,10 +161,11 @@ def _named_for_inventory_py(*folders: Path) -> dict[str, str]:
 
 
 def _imported_in_whole(file: Path, left_out: Collection[str]) -> list[str]:
-    """Return the text of each module of the project that a file imports with *."""
+    """Return the text of each module that a file imports with *, except scripts."""
     names = [f"{module.replace('.', '/')}.py" for module in IMPORTS_ALL.findall(text_of(file))]
     paths = (folder / name for name in names for folder in (file.parent, project_folder.of(file)))
-    return [text_of(path) for path in paths if path.stem not in left_out]
+    texts = (text_of(path) for path in paths if path.stem not in left_out)
+    return [text for text in texts if not SCRIPT.search(text)]
 
 
 def _is_cluster(text: str, own: Path) -> bool:

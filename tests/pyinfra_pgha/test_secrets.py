@@ -189,6 +189,9 @@ HOSTS = "_ssh = {}\npostgres = ['db1']\netcd = postgres\n"
         (HOSTS, "from sites.hosts import *", True),
         (HOSTS, HOSTS.replace("postgres =", "postgres: list[str] ="), True),
         (HOSTS, "from own import *", False),
+        (HOSTS, "from sites.script import *", False),
+        (HOSTS, "from sites.apart import *", False),
+        ("from other import _ssh, load", "from pgha.inventory import terraform", False),
         (HOSTS, "from os.path import *", False),
         ("from other import *", HOSTS, False),
         ("from sites.hosts import *", "from sites.hosts import *", False),
@@ -201,6 +204,8 @@ HOSTS = "_ssh = {}\npostgres = ['db1']\netcd = postgres\n"
 def test_only_a_file_with_other_groups_is_a_neighbor(tmp_path, own, other, is_neighbor):
     (tmp_path / "sites").mkdir()
     files = {"own.py": own, "other.py": other, "sites/hosts.py": HOSTS, "secrets.yml": ""}
+    files["sites/script.py"] = "postgres = etcd = inventory.get_group('postgres')"
+    files["sites/apart.py"] = f"{HOSTS}postgres = (postgres, {{'secrets_file': 'other.yml'}})"
     for name, text in files.items():
         (tmp_path / name).write_text(text)
     source = store.source({}, {}, tmp_path, "own")
