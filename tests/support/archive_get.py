@@ -13,12 +13,15 @@ UNREACHABLE = 103  # pgBackRest's exit status if it cannot connect to the reposi
 class Archive:
     """The script with a fake pgbackrest that logs its calls and exits with a chosen status."""
 
-    def __init__(self, folder: Path, is_delayed: bool = False) -> None:
+    def __init__(
+        self, folder: Path, is_delayed: bool = False, has_other_site: bool = False
+    ) -> None:
         self.folder, self.log, self.status = folder, folder / "log", folder / "status"
         text = files.render(
             "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder, unreachable="",
             controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
-            other=None, is_delayed=is_delayed, name="node2", curl="sh curl", rest_url="",
+            other=has_other_site and {"stanza": "paris"}, site_config="site.conf",
+            is_delayed=is_delayed, name="node2", curl="sh curl", rest_url="",
         )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"

@@ -234,3 +234,11 @@ def test_a_history_that_a_promotion_has_found_stays_for_the_replicas(archive: Ar
     fetched.write_text("2\t0/A000000\tno recovery target specified\n")
     assert [archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") for _ in range(2)] == [1, 0]
     assert fetched.with_name(HISTORY).read_text() == fetched.read_text()
+
+
+def test_a_site_archives_the_history_that_the_script_has_kept(tmp_path: Path) -> None:
+    archive = Archive(tmp_path, has_other_site=True)
+    (tmp_path / "pg_wal/archive_status").mkdir(parents=True)
+    (tmp_path / "pg_wal/RECOVERYHISTORY").write_text("2\t0/A000000\tno recovery target specified\n")
+    assert [archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") for _ in range(2)] == [1, 0]
+    assert (tmp_path / f"pg_wal/archive_status/{HISTORY}.ready").exists()
