@@ -28,11 +28,12 @@ from pgha.text import listed
 
 CA_NAME = re.compile(r"CN=(\S+) CA \d{4}-\d\d-\d\d [0-9a-f]{8}")
 SEPARATE = 'See "Separate two clusters" in docs/pyinfra.md.'
-SCRIPT = re.compile(r"pyinfra\.operations|deploy_cluster|get_group")
+SCRIPT = re.compile(r"(?m)^[^#\n]*\b(pyinfra\.operations|deploy_cluster|get_group)\b")
 IMPORTS_CLUSTER = re.compile(r"(?m)^from (?:\w*\.)*(\w+) import (?:\([^)]*|.*)\bpostgres\b")
 IMPORTS_ALL = re.compile(r"(?m)^from \.*([\w.]+) import \*")
-# The login alone may come from the inventory of another cluster.
-IMPORTS_PART = re.compile(r"(?m)^(?:from|import) (?:\w*\.)*(\w+)\b(?! import _ssh *(?:#|$))")
+# Names such as _ssh are no groups. They alone may come from the inventory of another cluster.
+ONLY_PRIVATE_NAMES = r" import _(?![^#\n]*, *[^_ ])"
+IMPORTS_PART = re.compile(rf"(?m)^(?:from|import) (?:\w*\.)*(\w+)\b(?!{ONLY_PRIVATE_NAMES})")
 # For an inventory.py, anything but a comment or a URL is enough.
 MAY_BE_CLUSTER = re.compile(r"(?m)^[^#\n]*(\bpostgres\b(?!://|@)|import \*|pgha\.inventory)")
 # In an inventory: a statement that may have data of the cluster, and a source that it names.
@@ -126,10 +127,11 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
     for path in sorted(own.parent.glob("*.py")):
         if path.stem in parts or SCRIPT.search(text_of(path)):
             continue
-        text = "\n".join([*_imported_in_whole(path, parts), text_of(path)])
-        if not _is_cluster(text, own):
+        imported, text = "\n".join(_imported_in_whole(path, parts)), text_of(path)
+        if not _is_cluster(f"{imported}\n{text}", own):
             continue
-        if _gets(source, path, {**common, **groups.get(path.stem, {}), **_places(text)}):
+        places = _places_of_groups(imported) | _places(text)
+        if _gets(source, path, {**common, **groups.get(path.stem, {}), **places}):
             names.append(path.name)
     return [*names, *_in_other_folders(own, source)]
 
@@ -193,6 +195,12 @@ def _is_for_all(place: str, own: Path) -> bool:
 
 def _places(inventory: str) -> dict[str, str]:
     return _named_in("\n".join(STATEMENT.findall(inventory)))
+
+
+def _places_of_groups(module: str) -> dict[str, str]:
+    """Leave out private names: a module for several inventories has the data of each in them."""
+    statements = (each for each in STATEMENT.findall(module) if not each.startswith("_"))
+    return _named_in("\n".join(statements))
 
 
 def _named_in(text: str) -> dict[str, str]:

@@ -186,7 +186,10 @@ HOSTS = "_ssh = {}\npostgres = ['db1']\netcd = postgres\n"
     [
         (f"from other import _ssh\n{HOSTS}", HOSTS, True),
         (f"from other import _ssh\n{HOSTS}", "from pgha.inventory import terraform", True),
+        (f"from other import _ssh as _login, _sudo  # ours, too\n{HOSTS}", HOSTS, True),
         (HOSTS, "from sites.hosts import *", True),
+        (HOSTS, "from sites.unused import *", True),
+        (HOSTS, f"# for deploy_cluster\ndef _get_groups(): ...\n{HOSTS}", True),
         (HOSTS, HOSTS.replace("postgres =", "postgres: list[str] ="), True),
         (HOSTS, "from own import *", False),
         (HOSTS, "from sites.script import *", False),
@@ -206,6 +209,7 @@ def test_only_a_file_with_other_groups_is_a_neighbor(tmp_path, own, other, is_ne
     files = {"own.py": own, "other.py": other, "sites/hosts.py": HOSTS, "secrets.yml": ""}
     files["sites/script.py"] = "postgres = etcd = inventory.get_group('postgres')"
     files["sites/apart.py"] = f"{HOSTS}postgres = (postgres, {{'secrets_file': 'other.yml'}})"
+    files["sites/unused.py"] = f"{HOSTS}_staging = {{'secrets_file': 'other.yml'}}"
     for name, text in files.items():
         (tmp_path / name).write_text(text)
     source = store.source({}, {}, tmp_path, "own")
