@@ -227,3 +227,14 @@ def test_a_following_site_pushes_several_unmarked_segments_in_a_row(data: Path) 
     (data / "postgresql.conf").write_text("primary_slot_name = 'far'")
     _, calls = push(data, "", wal, "far")
     assert {f"1 --no-archive-async {name}" for name in earlier} <= {*calls}
+
+
+@pytest.mark.parametrize(("refused", "status"), [("", 0), ("^2.*history", 1)])
+def test_a_following_site_pushes_the_histories_that_it_has_copied(data, refused, status) -> None:
+    histories = ["pg_wal/00000002.history", "pg_wal/00000003.history"]
+    for name in (*histories, "standby.signal", "postmaster.opts"):
+        (data / name).touch()
+    (data / "postgresql.conf").write_text("primary_slot_name = 'far'")
+    code, calls = push(data, refused, site_slot="far")
+    assert {f"{n} --no-archive-async {name}" for n in (1, 3) for name in histories} <= {*calls}
+    assert (code, (data / "pgha-archive-leads").exists()) == (status, not refused)

@@ -42,6 +42,13 @@ def test_a_lost_site_is_replaced_with_the_announced_loss_and_follows_later() -> 
         assert roles(deadlines.FAR_REWIND) == (left, lost)
     assert lost.logged("running pg_rewind", began)
     assert lost.sql("SELECT count(*) FROM visits") == left.sql("SELECT count(*) FROM visits")
+    # Without the history that pg_rewind has copied, its backups would count as damaged.
+    timeline = bed.sql(left.leader(), "SELECT left(pg_walfile_name(pg_switch_wal()), 8)")
+    archive = f"pgbackrest --stanza={lost.name} repo-ls archive/{lost.name} --recurse"
+    bed.wait_until(
+        "the history in its own archive",
+        lambda: f"{timeline}.history" in bed.on(lost.repository, archive, user="postgres"),
+    )
 
 
 def test_a_site_that_was_only_cut_off_stops_writing_when_it_is_back() -> None:
