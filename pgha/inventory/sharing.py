@@ -9,6 +9,7 @@ inventory of the project gets it: one in the same folder, or an inventory.py in 
 
 import os
 import re
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -37,7 +38,7 @@ IMPORTS_PART = re.compile(rf"(?m)^(?:from|import) (?:\w*\.)*(\w+)\b(?!{ONLY_PRIV
 # For an inventory.py, anything but a comment or a URL is enough.
 MAY_BE_CLUSTER = re.compile(r"(?m)^[^#\n]*(\bpostgres\b(?!://|@)|import \*|pgha\.inventory)")
 # In an inventory: a statement that may have data of the cluster, and a source that it names.
-STATEMENT = re.compile(rf"(?m)^(?:_\w*|all|{'|'.join(GROUPS)})\b.*(?:\n+[ \t)\]}}#].*)*")
+STATEMENT = re.compile(rf"(?m)^(?P<name>_\w*|all|{'|'.join(GROUPS)})\b.*(?:\n+[ \t)\]}}#].*)*")
 PLACE = re.compile(r"""(?m)^[^#\n]*\b(secrets_file|secrets_command)["']? ?[:=] ?(["'])(.+?)\2""")
 
 
@@ -127,11 +128,10 @@ def neighbors(own: Path, source: Source, groups: Mapping[str, Mapping[str, Any]]
     for path in sorted(own.parent.glob("*.py")):
         if path.stem in parts or SCRIPT.search(text_of(path)):
             continue
-        imported, text = "\n".join(_imported_in_whole(path, parts)), text_of(path)
-        if not _is_cluster(f"{imported}\n{text}", own):
+        text = "\n".join([*_imported_in_whole(path, parts), text_of(path)])
+        if not _is_cluster(text, own):
             continue
-        places = _places_of_groups(imported) | _places(text)
-        if _gets(source, path, {**common, **groups.get(path.stem, {}), **places}):
+        if _gets(source, path, {**common, **groups.get(path.stem, {}), **_places(text)}):
             names.append(path.name)
     return [*names, *_in_other_folders(own, source)]
 
@@ -165,7 +165,8 @@ def _named_for_inventory_py(*folders: Path) -> dict[str, str]:
 def _imported_in_whole(file: Path, left_out: Collection[str]) -> list[str]:
     """Return the text of each module that a file imports with *, except scripts."""
     names = [f"{module.replace('.', '/')}.py" for module in IMPORTS_ALL.findall(text_of(file))]
-    paths = (folder / name for name in names for folder in (file.parent, project_folder.of(file)))
+    folders = sorted({file.parent.resolve(), project_folder.of(file).resolve()})
+    paths = (folder / name for name in names for folder in folders)
     texts = (text_of(path) for path in paths if path.stem not in left_out)
     return [text for text in texts if not SCRIPT.search(text)]
 
@@ -194,12 +195,9 @@ def _is_for_all(place: str, own: Path) -> bool:
 
 
 def _places(inventory: str) -> dict[str, str]:
-    return _named_in("\n".join(STATEMENT.findall(inventory)))
-
-
-def _places_of_groups(module: str) -> dict[str, str]:
-    """Leave out private names: a module for several inventories has the data of each in them."""
-    statements = (each for each in STATEMENT.findall(module) if not each.startswith("_"))
+    """Return the source that an inventory names. An unused private name may be another one's."""
+    uses = Counter(re.findall(r"\b_\w*", inventory))
+    statements = (each[0] for each in STATEMENT.finditer(inventory) if uses[each["name"]] != 1)
     return _named_in("\n".join(statements))
 
 

@@ -194,6 +194,7 @@ HOSTS = "_ssh = {}\npostgres = ['db1']\netcd = postgres\n"
         (HOSTS, "from own import *", False),
         (HOSTS, "from sites.script import *", False),
         (HOSTS, "from sites.apart import *", False),
+        (HOSTS, "from sites.used import *", False),
         ("from other import _ssh, load", "from pgha.inventory import terraform", False),
         (HOSTS, "from os.path import *", False),
         ("from other import *", HOSTS, False),
@@ -210,6 +211,7 @@ def test_only_a_file_with_other_groups_is_a_neighbor(tmp_path, own, other, is_ne
     files["sites/script.py"] = "postgres = etcd = inventory.get_group('postgres')"
     files["sites/apart.py"] = f"{HOSTS}postgres = (postgres, {{'secrets_file': 'other.yml'}})"
     files["sites/unused.py"] = f"{HOSTS}_staging = {{'secrets_file': 'other.yml'}}"
+    files["sites/used.py"] = f"{files['sites/unused.py']}\npostgres = (postgres, _staging)"
     for name, text in files.items():
         (tmp_path / name).write_text(text)
     source = store.source({}, {}, tmp_path, "own")
