@@ -14,6 +14,10 @@ number=${2%.conf} number=${number##*-}
 options='--stanza=pgha --config=[^ ]* \(--archive-timeout=10 \)\?'
 call=$(echo "$number $*" | sed "s/$options//; s/archive-push //")
 echo "$call" >>calls
+if [ "$3" = archive-get ]; then
+    ! echo "$call" | grep -qf refused || exit 103
+    exec grep -q "$4" histories
+fi
 if rm "locked-$number" 2>/dev/null; then
     echo "repo1: [LockAcquireError] unable to acquire lock on file '/tmp/pgha-archive-1.lock'"
     exit 103
@@ -209,7 +213,13 @@ def test_a_following_site_pushes_a_segment_that_postgresql_has_not_marked(
     data: Path, earlier: str, status: str, is_pushed: bool
 ) -> None:
     wal, later = (f"pg_wal/00000002000000000000000{number}" for number in (4, 5))
-    for name in (f"pg_wal/{earlier}", wal, later, "standby.signal", "pgha-archive-leads"):
+    for name in (
+        f"pg_wal/{earlier}",
+        wal,
+        later,
+        "standby.signal",
+        "pgha-archive-leads-push-1.conf",
+    ):
         (data / name).touch()
     if status:
         (data / f"pg_wal/archive_status/{earlier}{status}").touch()
@@ -229,12 +239,19 @@ def test_a_following_site_pushes_several_unmarked_segments_in_a_row(data: Path) 
     assert {f"1 --no-archive-async {name}" for name in earlier} <= {*calls}
 
 
-@pytest.mark.parametrize(("refused", "status"), [("", 0), ("^2.*history", 1)])
-def test_a_following_site_pushes_the_histories_that_it_has_copied(data, refused, status) -> None:
-    histories = ["pg_wal/00000002.history", "pg_wal/00000003.history"]
-    for name in (*histories, "standby.signal", "postmaster.opts"):
+def test_a_following_site_pushes_the_copied_histories_that_its_archive_lacks(data: Path) -> None:
+    def histories_and_received(refused: str) -> list[str]:
+        (data / "calls").write_text("")
+        _, calls = push(data, refused, site_slot="far")
+        wanted = (call.split() for call in calls if "history" in call or RECEIVED[-1] in call)
+        return [f"{call[0]} {call[2]}" for call in wanted if "archive-get" not in call]
+
+    names = [f"pg_wal/0000000{timeline}.history" for timeline in (2, 3, 4, 5)]
+    for name in (*names, "standby.signal"):
         (data / name).touch()
+    subprocess.run(["touch", "-d", "yesterday", data / "postmaster.opts"], check=True)
     (data / "postgresql.conf").write_text("primary_slot_name = 'far'")
-    code, calls = push(data, refused, site_slot="far")
-    assert {f"{n} --no-archive-async {name}" for n in (1, 3) for name in histories} <= {*calls}
-    assert (code, (data / "pgha-archive-leads").exists()) == (status, not refused)
+    (data / "histories").write_text("00000003.history")
+    lacking = [*names[2:], f"pg_wal/{RECEIVED[-1]}"]
+    assert histories_and_received("^2") == [f"{n} {name}" for n in (1, 3) for name in lacking]
+    assert histories_and_received("") == [f"2 {name}" for name in lacking]
