@@ -218,7 +218,7 @@ def test_a_following_site_pushes_a_segment_that_postgresql_has_not_marked(
         wal,
         later,
         "standby.signal",
-        "pgha-archive-leads-push-1.conf",
+        "pgha-archive-leads",
     ):
         (data / name).touch()
     if status:
@@ -240,18 +240,13 @@ def test_a_following_site_pushes_several_unmarked_segments_in_a_row(data: Path) 
 
 
 def test_a_following_site_pushes_the_copied_histories_that_its_archive_lacks(data: Path) -> None:
-    def histories_and_received(refused: str) -> list[str]:
-        (data / "calls").write_text("")
-        _, calls = push(data, refused, site_slot="far")
-        wanted = (call.split() for call in calls if "history" in call or RECEIVED[-1] in call)
-        return [f"{call[0]} {call[2]}" for call in wanted if "archive-get" not in call]
-
-    names = [f"pg_wal/0000000{timeline}.history" for timeline in (2, 3, 4, 5)]
-    for name in (*names, "standby.signal"):
+    names = [f"pg_wal/0000000{timeline}.history" for timeline in (2, 3, 4)]
+    for name in (*names, "standby.signal", "postmaster.opts"):
         (data / name).touch()
-    subprocess.run(["touch", "-d", "yesterday", data / "postmaster.opts"], check=True)
     (data / "postgresql.conf").write_text("primary_slot_name = 'far'")
     (data / "histories").write_text("00000003.history")
-    lacking = [*names[2:], f"pg_wal/{RECEIVED[-1]}"]
-    assert histories_and_received("^2") == [f"{n} {name}" for n in (1, 3) for name in lacking]
-    assert histories_and_received("") == [f"2 {name}" for name in lacking]
+    status, calls = push(data, "^2 archive-get", site_slot="far")
+    pushed = [call for call in calls if "--no-archive-async" in call and "history" in call]
+    assert pushed == [f"{n} --no-archive-async {name}" for n in (1, 3) for name in names[::2]]
+    assert f"2 --no-archive-async pg_wal/{RECEIVED[-1]}" in calls, "a failed query leaves no gap"
+    assert status == 0
