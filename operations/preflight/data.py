@@ -14,7 +14,7 @@ from operations.util.reading import read, read_if_up
 from pgha.cluster import ETCDCTL, Cluster, Node
 from pgha.deploy.record import VERSION_HINT, Record
 from pgha.errors import ClusterError
-from pgha.tasks import option
+from pgha.tasks import ETCD_REPAIR, option
 
 
 def request(node: Node) -> Request:
@@ -57,7 +57,8 @@ def _refuse_other_version(node: Node, data: DataDirectoryState) -> None:
             f"{name} belongs to a running cluster, but there is no secrets file",
             f"Copy the secrets file from your backup to this machine. {SECRETS_LOST}",
         )
-    if data["version"] not in ("", str(cluster.postgresql.version)):
+    is_other = data["version"] not in ("", str(cluster.postgresql.version))
+    if is_other and run.task() is not ETCD_REPAIR:
         raise ClusterError(
             f"{cluster.postgresql.data_dir} on {name} holds PostgreSQL {data['version']}, but"
             f" postgresql_version is {cluster.postgresql.version}",

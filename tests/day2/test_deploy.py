@@ -241,6 +241,11 @@ def test_an_unknown_phase_is_refused(phases: str, message: str, secrets_file: Pa
     assert message in refused(run)
 
 
+def test_etcd_is_deployed_beside_a_member_with_the_old_version(secrets_file: Path) -> None:
+    run = deploy("--dry", "--data", "phases=etcd", secrets=secrets_file, situation="upgraded")
+    assert run.code == 0, run.stderr
+
+
 def test_phases_without_a_host_in_the_limit_are_refused(secrets_file: Path) -> None:
     run = deploy("-y", "--limit", "haproxy", "--data", "phases=etcd", secrets=secrets_file)
     assert "no host of this run takes part in etcd" in refused(run)
