@@ -27,10 +27,11 @@ class Etcd:
     """A client of etcd, which threads can share. After an EtcdError, it has to connect again.
 
     + on_change: called from another thread when the lock, a vote or a key of the gate changes.
-      `has_changed` is true from then until the next read.
+      `has_changed` is true from then until the next read. Without `on_change`, there is no watch:
+      etcd logs a warning if a program ends while its watch is still connecting.
     """
 
-    def __init__(self, on_change: Callable[[], object]) -> None:
+    def __init__(self, on_change: Callable[[], object] | None = None) -> None:
         self._on_change, self._timeouts, self._lock = on_change, dict(LEAST_SECONDS), Lock()
         self._prefix, self._headers = "", dict[str, str]()
         self._connections: list[HTTPSConnection] = []
@@ -49,7 +50,8 @@ class Etcd:
             watch = self._connections[1]
         login = {"name": settings["username"], "password": settings["password"]}
         self._headers = {"Authorization": self._post("auth/authenticate", login)["token"]}
-        Thread(target=self._watch, args=[watch], daemon=True).start()
+        if self._on_change:
+            Thread(target=self._watch, args=[watch, self._on_change], daemon=True).start()
 
     def read(self, *more: str) -> Keys:
         """Return the current keys. A member without a quorum does not answer."""
@@ -91,14 +93,14 @@ class Etcd:
     def revoke(self, lease: int) -> None:
         self._post("kv/lease/revoke", {"ID": lease}, "write")
 
-    def _watch(self, connection: HTTPSConnection) -> None:
+    def _watch(self, connection: HTTPSConnection, on_change: Callable[[], object]) -> None:
         """Report changes until the connection ends. The service also polls, but that is slower."""
         # In the order of the alphabet, these are all keys but those that change in each loop.
         keys = {"key": self._key(VOTES), "range_end": self._key(f"{LOCK}\0")}
         with suppress(OSError, HTTPException, ValueError), closing(connection):
             for line in self._request(connection, "watch", {"create_request": keys}):
                 self.has_changed |= b'"events"' in line
-                self._on_change()
+                on_change()
 
     def _put(self, name: str, value: str, lease: int) -> dict[str, object]:
         return {"key": self._key(name), "value": _encode(value), "lease": lease}

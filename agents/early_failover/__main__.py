@@ -23,7 +23,7 @@ if __name__ == "__main__":
         case ["run", hangs, failover]:
             service.main(failover == "early", hangs == "replace")
         case ["pre-promote", "test"]:
-            dcs.Dcs(settings.load(), lambda: None)
+            dcs.Dcs(settings.load())
             print(pre_promote.READY)
         case ["position"]:
             sys.exit(position.main(settings.load()))

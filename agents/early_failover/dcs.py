@@ -12,7 +12,7 @@ from .settings import Settings, split
 class Dcs(Etcd):
     """A client that tries each etcd member in turn, and keeps what was valid last."""
 
-    def __init__(self, settings: Settings, on_change: Callable[[], object]) -> None:
+    def __init__(self, settings: Settings, on_change: Callable[[], object] | None = None) -> None:
         super().__init__(on_change)
         self.keys, self._login = Keys(last_valid=settings.dynamic), settings.patroni
         self._context, self._failures = context_of(settings.patroni), 0

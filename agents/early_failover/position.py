@@ -48,7 +48,7 @@ def defect(settings: Settings) -> str:
 
 def _keys(settings: Settings) -> Keys:
     """Return the keys; none without etcd, which another need of the readiness test covers."""
-    dcs = Dcs(settings, lambda: None)
+    dcs = Dcs(settings)
     while not dcs.has_tried_all:
         with suppress(EtcdError):
             return dcs.current(settings)

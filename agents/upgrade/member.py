@@ -60,7 +60,7 @@ class Settings:
 
 class Member:
     def __init__(self, settings: Settings, work: Path) -> None:
-        self.settings, self._work, self._etcd = settings, work, Etcd(lambda: None)
+        self.settings, self._work, self._etcd = settings, work, Etcd()
 
     # --- all that reaches the host ------------------------------------------------------------
 

@@ -31,7 +31,7 @@ from agents.early_failover import dcs, gate, settings
 own = settings.load()
 end = own.postgres.position()
 counts = bool(end and own.postgres.remembers(end))
-etcd = dcs.Dcs(own, lambda: None)
+etcd = dcs.Dcs(own, lambda: None)  # the modules of 0.5.0 require a callback
 for _ in own.etcd_endpoints:
     try:
         keys = etcd.current(own)
