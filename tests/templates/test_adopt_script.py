@@ -55,7 +55,12 @@ def state(host):
 
 
 def take(host, steps):
-    return all(host.run(SCRIPT, step).returncode == 0 for step in steps)
+    for step in steps:
+        result = host.run(SCRIPT, step)
+        if result.returncode:
+            print(result)  # pytest shows it if the test fails
+            return False
+    return True
 
 
 def test_an_adoption_leaves_the_data_to_patroni_and_an_undo_returns_it(tmp_path):
