@@ -153,7 +153,7 @@ class Platform:
             names += ["haproxy", "keepalived", "pgbouncer", client]
             names += ["curl", "python3"] if self.is_debian else []
         if "etcd" in groups and self.is_debian:
-            names.append("curl")  # each task asks for the quorum with it
+            names.append("curl")  # each task uses it to check etcd's quorum
         if "pgbackrest" in groups:
             # Restore tests need PostgreSQL's server and amcheck.
             names += ["pgbackrest", *self._servers]
