@@ -124,18 +124,22 @@ def archive_backlog(
     """
     if not backlogs:
         return None
-    problems, evidence = [], []
+    problems, evidence, faulty = [], [], []
     for name, backlog in backlogs.items():
         if backlog is None:
             problems.append(f"could not read the archive backlog of {name}")
+            faulty.append(name)
             continue
         if backlog["limits"]:
             places = ", ".join(backlog["limits"])
             problems.append(f"pgBackRest on {name} may drop WAL: {LIMIT} is set in {places}")
         if backlog["bytes"] is None:
             problems.append(f"PostgreSQL on {name} does not answer")
+            faulty.append(name)
         if backlog["is_primary"]:
-            problems += _backlog_problems(cluster, name, backlog)
+            if waiting := _backlog_problems(cluster, name, backlog):
+                problems += waiting
+                faulty.append(name)
             size, limit = (backlog["bytes"] or 0) >> 20, cluster.verify.max_archive_backlog_mib
             evidence.append(f"{size} MiB of WAL are waiting on {name}, limit {limit} MiB")
     if not (evidence or problems):
@@ -144,9 +148,6 @@ def archive_backlog(
         "WAL stays on the primary until it is archived. Never set"
         f' {LIMIT}: it drops WAL. See "WAL is not archived" in docs/backups.md.'
     )
-    faulty = [
-        n for n, each in backlogs.items() if not each or each["is_primary"] or each["bytes"] is None
-    ]
     return result(", ".join(evidence), problems, hint, faulty)
 
 

@@ -41,6 +41,12 @@ def backlog(
     return archive.archive_backlog(cluster, {"node1": primary, "node2": other})
 
 
+def test_only_a_member_with_a_problem_is_faulty(cluster: Cluster) -> None:
+    down = backlog(cluster, wal_queue(), {**REPLICA, "bytes": None})
+    waiting = backlog(cluster, wal_queue(bytes=1 << 40))
+    assert [each and each.faulty for each in (down, waiting)] == [["node2"], ["node1"]]
+
+
 def test_a_small_backlog(cluster: Cluster) -> None:
     expect(backlog(cluster, wal_queue()), "ok", "16 MiB of WAL are waiting on node1")
     at_limit = wal_queue(bytes=512 << 20, seconds=10 * 60 + 59)
