@@ -7,7 +7,7 @@ from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
 from facts import Fact
-from pgha.systems.logs import PROMOTED, Cause, last_cause
+from pgha.systems.logs import BAD_WAL, PROMOTED, Cause, last_cause
 
 LOG_SECONDS = 15
 
@@ -26,8 +26,8 @@ class LastError(Fact[Cause]):
         return StringCommand(
             "journalctl --no-pager -o cat --since", QuoteString(f"-{seconds}s"), "-u",
             QuoteString(unit), "2>/dev/null | grep -avF 'FATAL:  the database system is '"
-            f" | grep -aE 'PANIC|FATAL|CRITICAL|ERROR|HINT|{PROMOTED}|\"level\":\"(fatal|panic)\"'"
-            " | tail -n 2000 || true",
+            f" | grep -aE 'PANIC|FATAL|CRITICAL|ERROR|HINT|{PROMOTED}|{BAD_WAL}"
+            "|\"level\":\"(fatal|panic)\"' | tail -n 2000 || true",
         )  # fmt: skip
 
     @override

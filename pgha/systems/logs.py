@@ -37,6 +37,10 @@ _SESSION = re.compile(
 # A replica that logs this is running, so its earlier errors are past.
 _REFUSED = re.compile(r".*could not connect to the primary server: .*Connection refused")
 PROMOTED = "selected new timeline ID"
+# PostgreSQL logs these without a severity. Once, they are the normal end of the WAL. A replica that
+# repeats one cannot go on.
+BAD_WAL = "incorrect prev-link|resource manager (ID|data checksum)|forked off current database"
+_BAD_WAL = re.compile(rf"\bLOG: +(?P<message>.*({BAD_WAL}).*)")
 # How apt, dpkg, dnf, psql, pgBackRest, HAProxy, Python and systemd begin an error.
 _FIRST = re.compile(
     r"^(E|Err):|\b(ERROR|FATAL|PANIC|ALERT)\b|[Ee]rror:|^dpkg: error|^ ?Problem|Failed at step"
@@ -69,7 +73,7 @@ def of_start(journal: Sequence[str]) -> list[str]:
 
 def last_cause(lines: Iterable[str]) -> Cause:
     """Return the last fatal error with its hint; without one, the last error."""
-    fatal, error, expects_hint = Cause(), Cause(), False
+    fatal, error, expects_hint, bad_wal = Cause(), Cause(), False, ""
     for line in lines:
         if message := _fatal_message(line):
             expects_hint = not _SESSION.match(message)
@@ -78,6 +82,10 @@ def last_cause(lines: Iterable[str]) -> Cause:
                 fatal, error = Cause(), Cause(message)
         elif PROMOTED in line and _REFUSED.match(error.problem):
             error = Cause()
+        elif found := _BAD_WAL.search(line):
+            if found["message"] == bad_wal:
+                fatal, error, expects_hint = Cause(), Cause(bad_wal), False
+            bad_wal = found["message"]
         elif found := _ERROR.search(line):
             error, expects_hint = Cause(found["message"]), False
         elif expects_hint and (found := _HINT.search(line)):

@@ -5,6 +5,7 @@ import pytest
 from pgha.systems.logs import Cause, excerpt, last_cause, of_start
 
 START = "2026-12-17 20:59:18.199 UTC [265] "
+BAD_LINK = "record with incorrect prev-link 0/1E16F268 at 0/1F000028"
 LOGS: dict[str, tuple[list[str], Cause]] = {
     "nothing": ([f"{START}LOG:  database system is ready to accept connections"], Cause()),
     "fatal_error_with_a_hint": (
@@ -20,6 +21,11 @@ LOGS: dict[str, tuple[list[str], Cause]] = {
             "Create this directory for the tablespace before restarting the server.",
             is_fatal=True,
         ),
+    ),
+    "the_end_of_the_wal": ([f"{START}LOG:  {BAD_LINK}"], Cause()),
+    "wal_that_a_replica_cannot_pass": (
+        [f"{START}FATAL:  an earlier error", *[f"{START}LOG:  {BAD_LINK}"] * 2],
+        Cause(BAD_LINK),
     ),
     "rejected_sessions": (
         [
