@@ -158,6 +158,7 @@ def _status(name: str, answer: dict[str, Any], written: int) -> PatroniMember:
     state = answer.get("state", "unreachable")
     is_delayed = _purpose(answer) == DELAYED
     received = _lsn(answer, "replayed_location" if is_delayed else "received_location")
+    end = max(_lsn(answer, key) for key in ("location", "received_location", "replayed_location"))
     return PatroniMember(
         name=name,
         role="leader" if is_leader else role,
@@ -169,6 +170,7 @@ def _status(name: str, answer: dict[str, Any], written: int) -> PatroniMember:
         lowers=bool(lowered),
         only_lowers=bool(lowered) and lowered == set(reasons),
         replayed=_lsn(answer, "replayed_location") or None,
+        written=end if is_leader and end else None,
         reasons=tuple(reasons),
         is_paused=bool(answer.get("pause")),
         purpose=_purpose(answer),

@@ -134,6 +134,7 @@ class PatroniMember:
       synchronous replica is a "quorum_standby" or "sync_standby"
     + lag: in bytes; None if unknown
     + replayed: the WAL position that a replica has replayed, in bytes; None if unknown
+    + written: the end of a leader's WAL, in bytes; None if unknown
     + address: that other members connect to; "" if unknown
     + pending_restart: a changed parameter takes effect only after a restart
     + awaits_statements: a restart would only load pg_stat_statements, so it is not pending
@@ -160,6 +161,7 @@ class PatroniMember:
     awaits_statements: bool = False
     purpose: str = ""
     is_preferred: bool = False
+    written: int | None = None
 
     @property
     def is_delayed(self) -> bool:
@@ -189,6 +191,23 @@ class PatroniMember:
 def leader(members: Sequence[PatroniMember]) -> PatroniMember | None:
     """Return the primary if it is running."""
     return next((m for m in members if m.is_leader and m.is_healthy), None)
+
+
+def follows(primary: PatroniMember, replica: PatroniMember, earlier: PatroniMember) -> bool:
+    """Return whether a replica has all WAL of the primary, or replays it as it arrives.
+
+    Patroni also reports "streaming" during each attempt that fails, on an old timeline, and while
+    the replica waits beyond the end of the primary's WAL.
+
+    + primary: read after the replica
+    + earlier: the replica's previous status
+    """
+    if replica.is_delayed or not replica.is_healthy:
+        return replica.is_healthy
+    replayed, written = replica.replayed or 0, primary.written or 0
+    advances = earlier.is_healthy and 0 < (earlier.replayed or 0) < replayed < written
+    is_current = (replica.timeline or 0) >= (primary.timeline or 0)
+    return is_current and (advances or 0 < replayed == written)
 
 
 def promotable(members: Sequence[PatroniMember]) -> list[PatroniMember]:

@@ -15,7 +15,7 @@ from operations.util.screen import confirm, step, warn
 from operations.util.wait import within
 from pgha.cluster import Cluster
 from pgha.errors import ClusterError
-from pgha.safety import PatroniMember, leader, promotable, without_copy
+from pgha.safety import PatroniMember, follows, leader, promotable, without_copy
 from pgha.systems.logs import Cause
 
 RUNNING = ("running", "streaming", "in archive recovery")
@@ -104,18 +104,22 @@ def _wait_until_streaming(cluster: Cluster, name: str, source: str) -> None:
     patronictl also calls a copy complete that has failed. And a replica that cannot stream stays in
     archive recovery, where it may even get new WAL.
     """
-    primary = _status(cluster, source, source)
     member = PatroniMember(name, "replica", "unreachable")
 
     def last_error(seconds: int) -> Cause:
         return read_if_up(LastError, name, fresh=True, unit="patroni", seconds=seconds) or Cause()
 
     def is_streaming() -> bool:
-        # Patroni also reports this state during each attempt that fails, and on an old timeline.
         nonlocal member
-        member = _status(cluster, name, source)
-        is_current = member.is_delayed or (member.timeline or 0) >= (primary.timeline or 0)
-        return member.is_healthy and is_current and not last_error(2).is_fatal
+        earlier, member = member, _status(cluster, name, source)
+        primary = _status(cluster, source, source)
+        if primary.role == "leader" and 0 < (primary.written or 0) < (member.replayed or 0):
+            raise ClusterError(
+                f"{name} has replayed WAL that {source} lacks",
+                'See "The archive has a stray timeline" in docs/backups.md.',
+                hosts=[name],
+            )
+        return follows(primary, member, earlier) and not last_error(2).is_fatal
 
     def has_progress() -> bool:
         return (_status(cluster, name, source).replayed or 0) > (member.replayed or 0)

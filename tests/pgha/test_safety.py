@@ -14,6 +14,7 @@ from pgha.safety import (
     PatroniMember,
     can_spare,
     etcd_start,
+    follows,
     leader,
     next_restart,
     plan_failover,
@@ -414,3 +415,23 @@ def test_a_failover_between_different_timelines_needs_a_name() -> None:
     with pytest.raises(ClusterError, match="on different timelines"):
         plan_failover(members, None)
     assert plan_failover(members, "node1").name == "node1"
+
+
+@pytest.mark.parametrize(
+    ("earlier", "now", "expected"),
+    [
+        ({}, {"replayed": 100}, True),
+        ({"replayed": 50}, {"replayed": 60}, True),
+        ({"replayed": 60}, {"replayed": 60}, False),
+        ({"replayed": 50, "state": "in archive recovery"}, {"replayed": 60}, False),
+        ({"replayed": 50}, {"replayed": 101}, False),
+        ({}, {"replayed": 100, "timeline": 1}, False),
+        ({}, {"replayed": 100, "state": "in archive recovery"}, False),
+        ({}, {"purpose": "delayed", "state": "in archive recovery"}, True),
+    ],
+)
+def test_a_replica_follows_only_if_it_replays_the_primarys_wal(earlier, now, expected) -> None:
+    primary = PatroniMember("node1", "leader", "running", 2, written=100)
+    replica = {"name": "node2", "role": "replica", "state": "streaming", "timeline": 2}
+    statuses = (PatroniMember(**replica | each) for each in (now, earlier))
+    assert follows(primary, *statuses) is expected

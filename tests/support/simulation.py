@@ -149,7 +149,7 @@ class Simulation:
         if name in self.states:
             return replace(member, role="replica", state=self.states[name])
         if name == self.primary:
-            return replace(member, role="leader", state="running", replayed=None)
+            return replace(member, role="leader", state="running", replayed=None, written=3)
         if self.has(name, "asynchronous"):
             member = replace(member, role="replica")
         if self.has(name, "lag"):

@@ -23,6 +23,7 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: null
 - name: node2
   role: replica
   state: streaming
@@ -38,6 +39,7 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: null
 - name: node3
   role: replica
   state: stopped
@@ -53,3 +55,4 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: null

@@ -24,6 +24,7 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: 100
 - name: node2
   role: replica
   state: streaming
@@ -39,3 +40,4 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: null

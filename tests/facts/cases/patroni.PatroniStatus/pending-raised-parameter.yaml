@@ -23,6 +23,7 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: 100
 - name: node2
   role: replica
   state: starting
@@ -38,3 +39,4 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: null

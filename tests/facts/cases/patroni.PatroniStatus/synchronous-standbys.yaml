@@ -10,6 +10,6 @@ output: |
   node2 {"state": "running", "role": "replica", "timeline": 2, "xlog": {"received_location": 50331648}, "quorum_standby": true, "replication_state": "streaming"}
   node3 {"state": "running", "role": "replica", "timeline": 2, "xlog": {"received_location": 50331648}, "sync_standby": true, "replication_state": "streaming"}
 fact:
-- {name: node1, role: leader, state: running, timeline: 2, lag: null, pending_restart: false, lowers: false, only_lowers: false, replayed: null, address: "", reasons: [], is_paused: false, awaits_statements: false, purpose: '', is_preferred: false}
-- {name: node2, role: quorum_standby, state: streaming, timeline: 2, lag: 0, pending_restart: false, lowers: false, only_lowers: false, replayed: null, address: "", reasons: [], is_paused: false, awaits_statements: false, purpose: '', is_preferred: false}
-- {name: node3, role: sync_standby, state: streaming, timeline: 2, lag: 0, pending_restart: false, lowers: false, only_lowers: false, replayed: null, address: "", reasons: [], is_paused: false, awaits_statements: false, purpose: '', is_preferred: false}
+- {name: node1, role: leader, state: running, timeline: 2, lag: null, pending_restart: false, lowers: false, only_lowers: false, replayed: null, address: "", reasons: [], is_paused: false, awaits_statements: false, purpose: '', is_preferred: false, written: 50331648}
+- {name: node2, role: quorum_standby, state: streaming, timeline: 2, lag: 0, pending_restart: false, lowers: false, only_lowers: false, replayed: null, address: "", reasons: [], is_paused: false, awaits_statements: false, purpose: '', is_preferred: false, written: null}
+- {name: node3, role: sync_standby, state: streaming, timeline: 2, lag: 0, pending_restart: false, lowers: false, only_lowers: false, replayed: null, address: "", reasons: [], is_paused: false, awaits_statements: false, purpose: '', is_preferred: false, written: null}

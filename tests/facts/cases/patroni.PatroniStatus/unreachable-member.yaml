@@ -23,6 +23,7 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: 50331648
 - name: node2
   role: replica
   state: unreachable
@@ -38,3 +39,4 @@ fact:
   awaits_statements: false
   purpose: ''
   is_preferred: false
+  written: null
