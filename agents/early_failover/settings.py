@@ -9,7 +9,7 @@ from ..common.files import GATE_SETTINGS
 from .postgres import Postgres
 
 FILE, PRE_PROMOTE = GATE_SETTINGS, "/usr/local/bin/pgha-pre-promote"
-ARCHIVE_OUTAGE = "/usr/local/bin/pgha-archive-outage"
+ARCHIVE_OUTAGE, TIMELINES = "/usr/local/bin/pgha-archive-outage", "/usr/local/bin/pgha-timelines"
 
 
 class Settings(NamedTuple):

@@ -1,5 +1,6 @@
 """This member's steps of votes.py: it watches the primary, votes, and moves the lock."""
 
+import subprocess
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -12,7 +13,7 @@ from ..common.keys import LOCK, Keys
 from . import blockers, health_checks, patroni, probes, pulse, status, votes
 from .hangs import REPORTED_PART, Cause, Hang
 from .selftest import SelfTest
-from .settings import Settings, split
+from .settings import TIMELINES, Settings, split
 
 WAIT_SECONDS = 0.5
 
@@ -31,6 +32,7 @@ class Voting:
         self._is_early, self._replaces_hanging = is_early, replaces_hanging
         self._keys, self._lock_since, self._beaten = Keys(), time.monotonic(), 0.0
         self._newest, self._is_new, self._read = Keys(), Event(), 0.0
+        self._lookup: subprocess.Popen[bytes] | None = None
         etcd_port = split(settings().etcd_endpoints[0])[1]
         self._prober = probes.Prober(settings().api_port, settings().port, etcd_port, wake)
         self._own = SelfTest(lambda: (settings(), self._newest), shown, replaces_hanging)
@@ -117,8 +119,10 @@ class Voting:
         return True
 
     def _note_vote(self) -> None:
-        with suppress(OSError):  # the note only saves time, so the vote must not depend on it
+        with suppress(OSError):  # this only saves time, so the vote must not depend on it
             Path(status.VOTED).touch()
+            if not self._lookup or self._lookup.poll() is not None:
+                self._lookup = subprocess.Popen([TIMELINES, "look"])
 
     def _observe(self, keys: Keys) -> votes.Voter:
         settings = self._settings()

@@ -119,7 +119,7 @@ class Guard:
             time.sleep(LEADER_SECONDS)
         # Patroni would keep this failure until the next change of site, and release the lock then.
         # Another member would be promoted, which has no copies of the logical slots.
-        os.kill(os.getppid(), signal.SIGTERM)
+        os.kill(int(os.environ.get("PGHA_PATRONI_PID") or os.getppid()), signal.SIGTERM)
         sys.exit("restarting Patroni: this site follows the other one")
 
     def status(self) -> None:

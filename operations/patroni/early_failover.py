@@ -10,7 +10,7 @@ from typing import Any
 
 from agents import early_failover
 from agents.early_failover import fence, settings, status
-from agents.early_failover.settings import ARCHIVE_OUTAGE, PRE_PROMOTE, Settings
+from agents.early_failover.settings import ARCHIVE_OUTAGE, PRE_PROMOTE, TIMELINES, Settings
 from facts import sites
 from facts.gate import GateState
 from facts.postgresql import SUSPENDED_TIMEOUT
@@ -107,7 +107,9 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
         replaces_hanging=node.cluster.general.replace_hanging,
     )
     site_guard = sites.PROGRAM if node.cluster.other else ""
-    script = files.render("patroni/pgha-pre-promote.j2", program=PROGRAM, site_guard=site_guard)
+    script = files.render(
+        "patroni/pgha-pre-promote.j2", program=PROGRAM, site_guard=site_guard, timelines=TIMELINES
+    )
     outage = files.render(
         "pgbackrest/pgha-archive-outage.j2", data_dir=node.cluster.postgresql.data_dir,
         push=ARCHIVE_PUSH, socket_dir=SOCKET_DIR, suspended=SUSPENDED_TIMEOUT,

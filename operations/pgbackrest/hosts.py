@@ -9,6 +9,7 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
 from agents.common import origin
+from agents.early_failover.settings import TIMELINES
 from agents.early_failover.status import VOTED
 from facts.files import ComponentState
 from facts.pgbackrest import PgbackrestInfo, Repository
@@ -33,17 +34,40 @@ DATABASE_CONF, PUSH_CONFIG = "pgbackrest/database.conf.j2", "/etc/pgha/pgbackres
 SERVER = "pgbackrest-server.service"
 SERVER_UNIT = f"{UNITS}/{SERVER}"
 TEST_REPOSITORIES = "/usr/local/bin/pgha-test-repositories"
+# The content of a history file that only reserves the number of a timeline.
+PLACEHOLDER = "# The archive has another timeline with this number."
 
 
 @operation("Configure WAL archiving")
 def configure_database_host(node: Node, secrets: Secrets) -> Commands:
     """Configure WAL archiving, and the scripts that read WAL and replicas from the repository."""
     cluster = node.cluster
+    config = _database_config(node, secrets, [*repositories.by_number(cluster)], SPOOL)
+    desired: list[File | Directory] = [
+        _directory(SPOOL),
+        _directory("/var/log/pgbackrest"),
+        *([] if node.takes_backups else [private(CONFIG, config)]),  # see repository_config
+        *_reading_scripts(node),
+        *_archive_command(node, secrets),
+        *_server_unit(node),
+    ]
+    current = files.read(desired, _server_names(node), also=[SERVER_UNIT])
+    changed = files.differing(desired, current)
+    commands = [*files.write(changed), *_update_server(node, current, changed)]
+    if not commands:
+        host.noop("archiving is configured")
+    yield from commands
+
+
+def _reading_scripts(node: Node) -> list[File]:
+    cluster = node.cluster
     archive_get = files.render(
         "pgbackrest/pgha-archive-get.j2",
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
         voted=VOTED,
+        has_gate=cluster.has_gate,
+        placeholder=PLACEHOLDER,
         name=node.name,
         curl=PATRONI_CURL,
         rest_url=cluster.rest_url(node.host),
@@ -54,6 +78,13 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         # Until HAProxy's next check, a second for it, and one for a repeated connection.
         notice_seconds=math.ceil(cluster.haproxy.check_ms / 1000) + 2,
+    )
+    timelines = files.render(
+        "pgbackrest/pgha-timelines.j2",
+        stanza=cluster.stanza,
+        socket_dir=SOCKET_DIR,
+        data_dir=cluster.postgresql.data_dir,
+        placeholder=PLACEHOLDER,
     )
     create_replica = files.render(
         "pgbackrest/pgha-create-replica.j2",
@@ -67,22 +98,11 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         wal_script=cluster.wal_script,
         goal=origin.GOAL,
     )
-    config = _database_config(node, secrets, [*repositories.by_number(cluster)], SPOOL)
-    desired: list[File | Directory] = [
-        _directory(SPOOL),
-        _directory("/var/log/pgbackrest"),
-        *([] if node.takes_backups else [private(CONFIG, config)]),  # see repository_config
+    return [
         File(ARCHIVE_GET, archive_get, mode="755"),
+        File(TIMELINES, timelines, mode="755"),
         File(CREATE_REPLICA, create_replica, mode="755"),
-        *_archive_command(node, secrets),
-        *_server_unit(node),
     ]
-    current = files.read(desired, _server_names(node), also=[SERVER_UNIT])
-    changed = files.differing(desired, current)
-    commands = [*files.write(changed), *_update_server(node, current, changed)]
-    if not commands:
-        host.noop("archiving is configured")
-    yield from commands
 
 
 @operation("Configure the repositories")

@@ -35,6 +35,7 @@ from tests.defects.inputs import (
     MISSING,
     OUTAGE,
     SLOW,
+    TIMELINES,
     UNWRITABLE,
     Defect,
 )
@@ -48,6 +49,7 @@ PROGRAMS = {
     "pg_controldata": "echo 'Database cluster state:  in production'",
     "ss": "",
     OUTAGE: "",
+    TIMELINES: "",
     "psql": """case $* in
         *connected*) echo connected; echo 0/$$ ;; *greatest*) echo 150 ;; *' -c '*) ;;
         *) while read -r line; do case $line in EXECUTE*) echo -1; esac; done ;;
@@ -55,7 +57,7 @@ PROGRAMS = {
 }
 PATHS = (
     "settings.FILE", "service.PRE_PROMOTE", "fence.FILE", "status.METRICS", "status.VOTED",
-    "pre_promote.SOCKET", "pre_promote.ACCEPTED", "service.ARCHIVE_OUTAGE",
+    "pre_promote.SOCKET", "pre_promote.ACCEPTED", "service.ARCHIVE_OUTAGE", "voting.TIMELINES",
 )  # fmt: skip
 QUICK = {
     "service.POLL_SECONDS": 0.2, "service.TEST_SECONDS": 0.5, "status.RETRY_SECONDS": 0.2,

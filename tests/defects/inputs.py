@@ -11,6 +11,7 @@ MISSING, EMPTY, MALFORMED, UNWRITABLE, SLOW = MANNERS = (
 STATE, RUNTIME = "/var/lib/pgha-early-failover", "/run/pgha-early-failover"
 HOOK, LAUNCHER = "/usr/local/bin/pgha-pre-promote", "/usr/local/bin/pgha-early-failover"
 LIBRARY, OUTAGE = "/usr/local/lib/pgha", "/usr/local/bin/pgha-archive-outage"
+TIMELINES = "/usr/local/bin/pgha-timelines"
 
 # Of the service pgha-early-failover.
 INPUTS = {
@@ -43,6 +44,7 @@ INPUTS = {
     ],
     "program": [
         HOOK, LAUNCHER, "psql", "pg_waldump", "pg_controldata", "ss", "libnftables.so.1", OUTAGE,
+        TIMELINES,
     ],
     "socket": [f"{RUNTIME}/gate", "systemd", "PostgreSQL", "Patroni", "etcd", "replicas"],
     "disk": ["of the self-test", "of the WAL receiver"],

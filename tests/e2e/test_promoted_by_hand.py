@@ -61,6 +61,27 @@ def test_a_failover_follows():
     archive_wal()
 
 
+@pytest.mark.parametrize("is_planned", [True, False])
+def test_a_promotion_skips_the_number_of_a_stray_timeline(is_planned):
+    old, promoted, other = promote_by_hand(f"beside_{is_planned}")
+    bed.sql(promoted, "SET synchronous_commit = local; CREATE TABLE stray ()")
+    segment = bed.sql(promoted, "SELECT pg_walfile_name(pg_switch_wal() - 1)")
+    is_archived = f"SELECT last_archived_wal >= '{segment}' FROM pg_stat_archiver"
+    bed.wait_until("its WAL", lambda: bed.sql(promoted, is_archived) == "t", deadlines.REJOIN)
+    put_back(promoted, other)
+    if is_planned:
+        pgha("switchover")
+    else:
+        CUT_POWER(bed.TARGET, [old])
+        bed.wait_until("a failover", lambda: bed.primary().removeprefix(old), deadlines.FAILOVER)
+        steps.power("start")(bed.TARGET, [old])
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
+    assert int(archive_wal()[:8], 16) == int(segment[:8], 16) + 1
+    assert f"{old} is streaming." in pgha("reinit", old, "-y")
+    assert bed.sql(old, f"SELECT to_regclass('stray') IS NULL FROM beside_{is_planned}") == "t"
+    assert "restored in" in pgha("test-backup")
+
+
 def test_a_replica_is_re_created_although_the_primary_lacks_a_history():
     """Version 0.5 has left such a primary after a promotion that skipped a timeline's number."""
     pgha("switchover")

@@ -4,6 +4,7 @@ import os
 import subprocess
 from pathlib import Path
 
+from operations.pgbackrest.hosts import PLACEHOLDER
 from operations.util import files
 
 SEGMENT, NEXT, HISTORY = "00000002000000000000000A", "00000002000000000000000B", "00000003.history"
@@ -14,14 +15,16 @@ class Archive:
     """The script with a fake pgbackrest that logs its calls and exits with a chosen status."""
 
     def __init__(
-        self, folder: Path, is_delayed: bool = False, has_other_site: bool = False
-    ) -> None:
+        self, folder: Path, is_delayed: bool = False, has_other_site: bool = False,
+        has_gate: bool = True,
+    ) -> None:  # fmt: skip
         self.folder, self.log, self.status = folder, folder / "log", folder / "status"
         text = files.render(
             "pgbackrest/pgha-archive-get.j2", stanza="pgha", socket_dir=folder, unreachable="",
             controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
             other=has_other_site and {"stanza": "paris"}, site_config="site.conf",
             is_delayed=is_delayed, name="node2", curl="sh curl", rest_url="",
+            has_gate=has_gate, placeholder=PLACEHOLDER,
         )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"

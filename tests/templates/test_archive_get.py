@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from operations.pgbackrest.hosts import PLACEHOLDER
 from tests.support.archive_get import HISTORY, NEXT, SEGMENT, UNREACHABLE, Archive
 
 
@@ -242,3 +243,32 @@ def test_a_site_archives_the_history_that_the_script_has_kept(tmp_path: Path) ->
     (tmp_path / "pg_wal/RECOVERYHISTORY").write_text("2\t0/A000000\tno recovery target specified\n")
     assert [archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") for _ in range(2)] == [1, 0]
     assert (tmp_path / f"pg_wal/archive_status/{HISTORY}.ready").exists()
+
+
+def test_without_the_gate_a_new_leader_gets_the_stray_history_at_once(tmp_path: Path) -> None:
+    archive = Archive(tmp_path, has_gate=False)
+    leader = {"name": "node1", "role": "leader", "state": "running", "timeline": 2}
+    (tmp_path / "curl").write_text(f"[ $3 = /cluster ] && echo '{json.dumps([leader])}'")
+    assert [archive.get(HISTORY) for _ in range(4)] == [1] * 4
+    assert archive.queries == [HISTORY]
+    (tmp_path / "curl").write_text("")
+    assert archive.get(HISTORY) == 0
+
+
+@pytest.mark.parametrize(
+    ("histories", "has_restarted", "left"),
+    [("rpp", True, "r"), ("rpp", False, "rpp"), ("rpr", True, "rpr"), ("prp", True, "pr")],
+)
+def test_a_start_removes_the_placeholders_of_an_unfinished_promotion(
+    archive: Archive, histories: str, has_restarted: bool, left: str
+) -> None:
+    wal, started = archive.folder / "pg_wal", archive.folder / "postmaster.opts"
+    wal.mkdir()
+    contents = {"r": "1\t0/A000000\tx\n", "p": f"{PLACEHOLDER}\n"}
+    for timeline, kind in enumerate(histories, 2):
+        (wal / f"{timeline:08X}.history").write_text(contents[kind])
+    started.touch()
+    os.utime(started, (time.time() + (5 if has_restarted else -5),) * 2)
+    (archive.folder / "voted").touch()
+    archive.get(HISTORY)
+    assert [path.read_text() for path in sorted(wal.iterdir())] == [contents[k] for k in left]

@@ -1,5 +1,6 @@
-"""pgha-pre-promote runs the gate and the guard of the sites, also in its test."""
+"""pgha-pre-promote runs the gate and the guard of the sites, and then reserves timelines."""
 
+import os
 import subprocess
 
 import pytest
@@ -7,10 +8,19 @@ import pytest
 from operations.util import files
 
 
+def run(gate, guard, timelines, *arguments):
+    script = files.render(
+        "patroni/pgha-pre-promote.j2", program=gate, site_guard=guard, timelines=timelines
+    )
+    done = subprocess.run(["sh", "-c", script, "-", *arguments], capture_output=True, text=True)
+    return done.returncode, " ".join(done.stdout.split())
+
+
 @pytest.mark.parametrize(
     ("gate", "guard", "arguments", "expected"),
     [
-        ("echo", "echo", [], (0, "pre-promote allow")),
+        ("echo", "echo", [], (0, "pre-promote allow reserve")),
+        ("echo", "false", [], (1, "pre-promote")),
         ("echo", "echo", ["test"], (0, "pre-promote test test")),
         ("echo", "false", ["test"], (1, "pre-promote test")),
         ("echo", "", ["test"], (0, "pre-promote test")),
@@ -18,6 +28,13 @@ from operations.util import files
     ],
 )
 def test_it_fails_if_either_fails(gate, guard, arguments, expected):
-    script = files.render("patroni/pgha-pre-promote.j2", program=gate, site_guard=guard)
-    done = subprocess.run(["sh", "-c", script, "-", *arguments], capture_output=True, text=True)
-    assert (done.returncode, " ".join(done.stdout.split())) == expected
+    assert run(gate, guard, "echo", *arguments) == expected
+
+
+@pytest.mark.parametrize("timelines", ["false", "/missing"])
+def test_the_timelines_prevent_no_promotion(timelines):
+    assert run("true", "", timelines) == (0, "")
+
+
+def test_the_guard_can_find_patroni():
+    assert run("true", "sh -c 'echo $PGHA_PATRONI_PID'", "true") == (0, str(os.getpid()))

@@ -1,0 +1,68 @@
+"""pgha-timelines: which numbers a promotion skips, and when it waits for the repository."""
+
+import os
+import subprocess
+import time
+
+import pytest
+
+from operations.util import files
+
+
+@pytest.fixture
+def run(tmp_path):
+    """Run the script, and return the timelines in pg_wal and those that it has queried."""
+    script = files.render(
+        "pgbackrest/pgha-timelines.j2",
+        stanza="pgha", socket_dir=tmp_path, data_dir=tmp_path, placeholder="# taken",
+    )  # fmt: skip
+    for name in ("pg_wal", "archive"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$3" >>log\ncp "archive/$3" "$4"\n')
+    (tmp_path / "pgbackrest").chmod(0o755)
+
+    def run(command):
+        (tmp_path / "log").write_text("")
+        path = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
+        subprocess.run(["sh", "-c", script, "-", command], env=path, timeout=30, check=True)
+        names = sorted(os.listdir(tmp_path / "pg_wal")), (tmp_path / "log").read_text().split()  # noqa: PTH208
+        return tuple([int(name[:8], 16) for name in each] for each in names)
+
+    return run
+
+
+def put(folder, timelines):
+    for timeline in timelines:
+        (folder / f"{timeline:08X}.history").write_text("1\t0/A000000\tx\n")
+
+
+@pytest.mark.parametrize(
+    ("own", "archived", "reserved"),
+    [([], [], []), ([], [2], [2]), ([2], [2, 4], []), ([2, 9], [2, 9, 10, 11], [10, 11])],
+)
+def test_it_reserves_the_numbers_that_a_promotion_would_take(
+    run, tmp_path, own, archived, reserved
+):
+    put(tmp_path / "pg_wal", own)
+    put(tmp_path / "archive", archived)
+    assert run("reserve")[0] == own + reserved
+    for timeline in reserved:
+        assert (tmp_path / f"pg_wal/{timeline:08X}.history").read_text() == "# taken\n"
+
+
+def test_a_look_changes_nothing_and_saves_the_promotion_its_queries(run, tmp_path):
+    put(tmp_path / "archive", [2])
+    assert run("look") == ([], [2, 3])
+    assert run("reserve") == ([2], [])
+
+
+def test_an_old_answer_does_not_count(run, tmp_path):
+    run("look")
+    put(tmp_path / "archive", [2])
+    os.utime(tmp_path / "pgha-timelines-00000002.history", (time.time() - 11,) * 2)
+    assert run("reserve") == ([2], [2, 3])
+
+
+def test_a_repository_that_hangs_is_queried_once(run, tmp_path):
+    (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$3" >>log\nexec sleep 60\n')
+    assert [run("look"), run("reserve")] == [([], [2]), ([], [])]
