@@ -37,10 +37,13 @@ _SESSION = re.compile(
 # A replica that logs this is running, so its earlier errors are past.
 _REFUSED = re.compile(r".*could not connect to the primary server: .*Connection refused")
 PROMOTED = "selected new timeline ID"
-# PostgreSQL logs these without a severity. Once, they are the normal end of the WAL. A replica that
-# repeats one cannot go on.
-BAD_WAL = "incorrect prev-link|resource manager (ID|data checksum)|forked off current database"
-_BAD_WAL = re.compile(rf"\bLOG: +(?P<message>.*({BAD_WAL}).*)")
+# These have the severity LOG, since they can be the normal end of the WAL. A replica that repeats
+# one cannot go on.
+BAD_WAL = (
+    "record with incorrect prev-link|invalid resource manager ID|incorrect resource manager data|"
+    "new timeline [0-9]+ (forked off|is not a child)"
+)
+_BAD_WAL = re.compile(rf"\bLOG: +(?P<message>({BAD_WAL}).*)")
 # How apt, dpkg, dnf, psql, pgBackRest, HAProxy, Python and systemd begin an error.
 _FIRST = re.compile(
     r"^(E|Err):|\b(ERROR|FATAL|PANIC|ALERT)\b|[Ee]rror:|^dpkg: error|^ ?Problem|Failed at step"
@@ -78,9 +81,10 @@ def last_cause(lines: Iterable[str]) -> Cause:
         if message := _fatal_message(line):
             expects_hint = not _SESSION.match(message)
             fatal = Cause(message, is_fatal=True) if expects_hint else fatal
+            bad_wal = "" if expects_hint else bad_wal
             if _REFUSED.match(message):
                 fatal, error = Cause(), Cause(message)
-        elif PROMOTED in line and _REFUSED.match(error.problem):
+        elif PROMOTED in line and (_REFUSED.match(error.problem) or error.problem == bad_wal):
             error = Cause()
         elif found := _BAD_WAL.search(line):
             if found["message"] == bad_wal:

@@ -27,6 +27,14 @@ LOGS: dict[str, tuple[list[str], Cause]] = {
         [f"{START}FATAL:  an earlier error", *[f"{START}LOG:  {BAD_LINK}"] * 2],
         Cause(BAD_LINK),
     ),
+    "bad_wal_between_fatal_errors": (
+        [f"{START}FATAL:  no segment", f"{START}LOG:  {BAD_LINK}"] * 2,
+        Cause("no segment", is_fatal=True),
+    ),
+    "bad_wal_before_a_promotion": (
+        [*[f"{START}LOG:  {BAD_LINK}"] * 2, f"{START}LOG:  selected new timeline ID: 3"],
+        Cause(),
+    ),
     "rejected_sessions": (
         [
             f'{START}FATAL:  could not access file "none": No such file or directory',
