@@ -197,7 +197,7 @@ def follows(primary: PatroniMember, replica: PatroniMember, earlier: PatroniMemb
     """Return whether a replica has all WAL of the primary, or replays it as it arrives.
 
     Patroni also reports "streaming" during each attempt that fails, on an old timeline, and while
-    the replica waits beyond the end of the primary's WAL.
+    the replica waits beyond the end of the primary's WAL. A delayed replica only has to be healthy.
 
     + primary: read after the replica
     + earlier: the replica's previous status

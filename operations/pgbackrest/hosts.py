@@ -34,8 +34,6 @@ DATABASE_CONF, PUSH_CONFIG = "pgbackrest/database.conf.j2", "/etc/pgha/pgbackres
 SERVER = "pgbackrest-server.service"
 SERVER_UNIT = f"{UNITS}/{SERVER}"
 TEST_REPOSITORIES = "/usr/local/bin/pgha-test-repositories"
-# The content of a history file that only reserves the number of a timeline.
-PLACEHOLDER = "# The archive has another timeline with this number."
 
 
 @operation("Configure WAL archiving")
@@ -61,18 +59,18 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
 
 def _reading_scripts(node: Node) -> list[File]:
     cluster = node.cluster
+    unreachable = claim.script(cluster) and claim.UNREACHABLE
     archive_get = files.render(
         "pgbackrest/pgha-archive-get.j2",
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
         voted=VOTED,
         has_gate=cluster.has_gate,
-        placeholder=PLACEHOLDER,
         name=node.name,
         curl=PATRONI_CURL,
         rest_url=cluster.rest_url(node.host),
         is_delayed=bool(node.host.delay_seconds),
-        unreachable=claim.script(cluster) and claim.UNREACHABLE,
+        unreachable=unreachable,
         other=cluster.other,
         site_config=site.CLIENT_CONFIG,
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
@@ -84,7 +82,7 @@ def _reading_scripts(node: Node) -> list[File]:
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
         data_dir=cluster.postgresql.data_dir,
-        placeholder=PLACEHOLDER,
+        unreachable=unreachable,
     )
     create_replica = files.render(
         "pgbackrest/pgha-create-replica.j2",

@@ -6,7 +6,7 @@ from chaos import steps
 from chaos.catalogue import CUT_POWER
 from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed
-from tests.e2e.support.backups import archive_wal
+from tests.e2e.support.backups import archive_wal, switch_wal
 from tests.e2e.support.checks import broken
 from tests.e2e.support.etcd_page import create_etcd, right_primary
 from tests.e2e.support.upgrading import pgha
@@ -41,6 +41,17 @@ def put_back(promoted, other):
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
 
 
+def archive_a_stray_timeline(table):
+    """Return the primary, and the number of the timeline."""
+    primary, promoted, other = promote_by_hand(table)
+    bed.sql(promoted, "SET synchronous_commit = local; CREATE TABLE stray ()")
+    segment = bed.sql(promoted, "SELECT pg_walfile_name(pg_switch_wal() - 1)")
+    is_archived = f"SELECT last_archived_wal >= '{segment}' FROM pg_stat_archiver"
+    bed.wait_until("its WAL", lambda: bed.sql(promoted, is_archived) == "t", deadlines.REJOIN)
+    put_back(promoted, other)
+    return primary, int(segment[:8], 16)
+
+
 def test_a_replica_that_was_put_back_counts():
     pgha("switchover")  # from here on, the backup is of an earlier timeline
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
@@ -63,12 +74,7 @@ def test_a_failover_follows():
 
 @pytest.mark.parametrize("is_planned", [True, False])
 def test_a_promotion_skips_the_number_of_a_stray_timeline(is_planned):
-    old, promoted, other = promote_by_hand(f"beside_{is_planned}")
-    bed.sql(promoted, "SET synchronous_commit = local; CREATE TABLE stray ()")
-    segment = bed.sql(promoted, "SELECT pg_walfile_name(pg_switch_wal() - 1)")
-    is_archived = f"SELECT last_archived_wal >= '{segment}' FROM pg_stat_archiver"
-    bed.wait_until("its WAL", lambda: bed.sql(promoted, is_archived) == "t", deadlines.REJOIN)
-    put_back(promoted, other)
+    old, stray = archive_a_stray_timeline(f"beside_{is_planned}")
     if is_planned:
         pgha("switchover")
     else:
@@ -76,9 +82,26 @@ def test_a_promotion_skips_the_number_of_a_stray_timeline(is_planned):
         bed.wait_until("a failover", lambda: bed.primary().removeprefix(old), deadlines.FAILOVER)
         steps.power("start")(bed.TARGET, [old])
     bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
-    assert int(archive_wal()[:8], 16) == int(segment[:8], 16) + 1
+    assert int(archive_wal()[:8], 16) == stray + 1
     assert f"{old} is streaming." in pgha("reinit", old, "-y")
     assert bed.sql(old, f"SELECT to_regclass('stray') IS NULL FROM beside_{is_planned}") == "t"
+    assert "restored in" in pgha("test-backup")
+
+
+def test_the_manual_repairs_a_number_that_was_reused():
+    _, stray = archive_a_stray_timeline("reused")
+    _, (candidate, _) = needs.roles()
+    script = "/usr/local/bin/pgha-timelines"
+    with broken(candidate, f"chmod -x {script}", f"chmod +x {script}"):
+        pgha("switchover", candidate)
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
+    assert int(switch_wal()[:8], 16) == stray
+    pgha("switchover")
+    pgha("backup", "full")
+    for replica in needs.roles()[1]:
+        assert f"{replica} is streaming." in pgha("reinit", replica, "-y")
+        assert bed.sql(replica, "SELECT to_regclass('stray') IS NULL FROM reused") == "t"
+    archive_wal()
     assert "restored in" in pgha("test-backup")
 
 

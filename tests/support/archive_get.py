@@ -4,7 +4,6 @@ import os
 import subprocess
 from pathlib import Path
 
-from operations.pgbackrest.hosts import PLACEHOLDER
 from operations.util import files
 
 SEGMENT, NEXT, HISTORY = "00000002000000000000000A", "00000002000000000000000B", "00000003.history"
@@ -24,7 +23,7 @@ class Archive:
             controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
             other=has_other_site and {"stanza": "paris"}, site_config="site.conf",
             is_delayed=is_delayed, name="node2", curl="sh curl", rest_url="",
-            has_gate=has_gate, placeholder=PLACEHOLDER,
+            has_gate=has_gate,
         )  # fmt: skip
         (folder / "get").write_text(text)
         fake = folder / "pgbackrest"

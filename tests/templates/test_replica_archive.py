@@ -63,3 +63,9 @@ def test_a_shutdown_does_not_wait_for_the_primary(host):
 
 def test_a_history_is_pushed_at_once(host):
     assert push(host, "00000002.history") == (0, 1)
+
+
+def test_a_placeholder_is_not_pushed_and_releases_no_segment(host):
+    host.write("pg_wal/00000002.history", "# taken\n")
+    assert push(host, "00000002.history") == (0, 0)
+    assert push(host) == (1, 0)

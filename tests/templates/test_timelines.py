@@ -14,11 +14,11 @@ def run(tmp_path):
     """Run the script, and return the timelines in pg_wal and those that it has queried."""
     script = files.render(
         "pgbackrest/pgha-timelines.j2",
-        stanza="pgha", socket_dir=tmp_path, data_dir=tmp_path, placeholder="# taken",
+        stanza="pgha", socket_dir=tmp_path, data_dir=tmp_path, unreachable=tmp_path / "unreachable",
     )  # fmt: skip
     for name in ("pg_wal", "archive"):
         (tmp_path / name).mkdir()
-    (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$3" >>log\ncp "archive/$3" "$4"\n')
+    (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$4" >>log\ncp "archive/$4" "$5"\n')
     (tmp_path / "pgbackrest").chmod(0o755)
 
     def run(command):
@@ -47,7 +47,7 @@ def test_it_reserves_the_numbers_that_a_promotion_would_take(
     put(tmp_path / "archive", archived)
     assert run("reserve")[0] == own + reserved
     for timeline in reserved:
-        assert (tmp_path / f"pg_wal/{timeline:08X}.history").read_text() == "# taken\n"
+        assert (tmp_path / f"pg_wal/{timeline:08X}.history").read_text().startswith("#")
 
 
 def test_a_look_changes_nothing_and_saves_the_promotion_its_queries(run, tmp_path):
@@ -64,5 +64,10 @@ def test_an_old_answer_does_not_count(run, tmp_path):
 
 
 def test_a_repository_that_hangs_is_queried_once(run, tmp_path):
-    (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$3" >>log\nexec sleep 60\n')
+    (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$4" >>log\nexec sleep 60\n')
     assert [run("look"), run("reserve")] == [([], [2]), ([], [])]
+
+
+def test_a_bucket_that_is_unreachable_is_not_queried(run, tmp_path):
+    (tmp_path / "unreachable").touch()
+    assert run("reserve") == ([], [])
