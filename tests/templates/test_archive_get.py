@@ -281,3 +281,11 @@ def test_the_placeholders_of_an_abandoned_promotion_are_removed(
     (archive.folder / "voted").touch()
     archive.get(HISTORY)
     assert [path.read_text() for path in sorted(wal.iterdir())] == [contents[k] for k in left]
+
+
+@pytest.mark.parametrize(("archived", "status"), [(HISTORY, 1), (f"{HISTORY}|00000004.history", 0)])
+def test_a_delayed_replica_gets_a_skipped_history_only_with_the_leaders(tmp_path, archived, status):
+    archive = catching_up(tmp_path, archived, {})
+    leader = {"name": "node1", "role": "leader", "state": "running", "timeline": 4}
+    (tmp_path / "curl").write_text(f"echo '{json.dumps([leader])}'")
+    assert archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") == status

@@ -65,7 +65,13 @@ def test_a_history_is_pushed_at_once(host):
     assert push(host, "00000002.history") == (0, 1)
 
 
-def test_a_placeholder_is_not_pushed_and_releases_no_segment(host):
+@pytest.mark.parametrize(("found", "expected"), [(0, (0, 0)), (1, (0, 1)), (39, (1, 0))])
+def test_a_placeholder_is_pushed_only_into_a_gap(host, found, expected):
+    host.stub("pgbackrest", f"case $* in *archive-get*) exit {found} ;; esac")
     host.write("pg_wal/00000002.history", "# taken\n")
-    assert push(host, "00000002.history") == (0, 0)
+    assert push(host, "00000002.history") == expected
+
+
+def test_a_placeholder_releases_no_segment(host):
+    host.write("pg_wal/00000002.history", "# taken\n")
     assert push(host) == (1, 0)
