@@ -83,6 +83,7 @@ class Voting:
                 self._prober.give_up(keys.leader_address)
             self._note_vote()
             etcd.commit(votes.vote(keys, voter), keys)
+            self._look_up_timelines()
         elif step is votes.Step.WITHDRAW:
             etcd.commit(votes.withdrawal(voter.name), keys)
         elif step is votes.Step.RELEASE and etcd.commit(votes.release(keys, voter), keys):
@@ -112,6 +113,8 @@ class Voting:
             return False
         if keys.leader != settings.name:
             self._note_vote()
+            if name == settings.name:
+                self._look_up_timelines()
             return False
         is_due = settings.postgres.wait_shut_down(seconds)
         if is_due and self._etcd.commit(votes.handover(keys, name), keys):
@@ -119,8 +122,12 @@ class Voting:
         return True
 
     def _note_vote(self) -> None:
-        with suppress(OSError):  # this only saves time, so the vote must not depend on it
+        with suppress(OSError):  # the note only saves time, so the vote must not depend on it
             Path(status.VOTED).touch()
+
+    def _look_up_timelines(self) -> None:
+        """Start the query that the promotion of this member would have to wait for."""
+        with suppress(OSError):
             if not self._lookup or self._lookup.poll() is not None:
                 self._lookup = subprocess.Popen([TIMELINES, "look"])
 
