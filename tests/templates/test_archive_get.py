@@ -187,8 +187,6 @@ def test_a_delayed_replica_learns_of_a_new_timeline_first(tmp_path: Path) -> Non
         (SEGMENT, {3: "2\t0/A000848\tx", 5: "2\t0/C000848\tx"}, 0),
         (SEGMENT, {5: "2\t0/A000848\tx\n\n4\t0/C000848\tx"}, 1),
         (SEGMENT, {2: "1\t0/9000848\tx"}, 0),
-        (SEGMENT, {3: "2\t0/A000848\tx", 4: "# taken"}, 1),
-        (SEGMENT, {3: "# taken"}, 0),
         (SEGMENT, {}, 0),
         ("0000001A000000A1000000FE", {27: "26\tA1/FF0000A0\tx"}, 0),
         ("0000001A000000A1000000FF", {27: "26\tA1/FF0000A0\tx"}, 1),
@@ -256,36 +254,11 @@ def test_without_the_gate_a_new_leader_gets_the_stray_history_at_once(tmp_path: 
     assert archive.get(HISTORY) == 0
 
 
-@pytest.mark.parametrize(
-    ("histories", "has_restarted", "curl", "left"),
-    [
-        ("rpe", True, 0, "r"),
-        ("rpp", False, 22, "r"),  # it has lost the lock
-        ("rpp", False, 0, "rpp"),
-        ("rpp", False, 28, "rpp"),  # Patroni does not answer
-        ("rpr", True, 22, "rpr"),
-        ("prp", True, 0, "pr"),
-    ],
-)
-def test_the_placeholders_of_an_abandoned_promotion_are_removed(
-    archive: Archive, histories: str, has_restarted: bool, curl: int, left: str
-) -> None:
-    wal, started = archive.folder / "pg_wal", archive.folder / "postmaster.opts"
-    wal.mkdir()
-    contents = {"r": "1\t0/A000000\tx\n", "p": "# taken\n", "e": ""}
-    for timeline, kind in enumerate(histories, 2):
-        (wal / f"{timeline:08X}.history").write_text(contents[kind])
-    started.touch()
-    os.utime(started, (time.time() + (5 if has_restarted else -5),) * 2)
-    (archive.folder / "curl").write_text(f"exit {curl}")
-    (archive.folder / "voted").touch()
-    archive.get(HISTORY)
-    assert [path.read_text() for path in sorted(wal.iterdir())] == [contents[k] for k in left]
-
-
 @pytest.mark.parametrize(("archived", "status"), [(HISTORY, 1), (f"{HISTORY}|00000004.history", 0)])
 def test_a_delayed_replica_gets_a_skipped_history_only_with_the_leaders(tmp_path, archived, status):
-    archive = catching_up(tmp_path, archived, {})
+    archive = catching_up(tmp_path, f"{SEGMENT}|{archived}", {})
     leader = {"name": "node1", "role": "leader", "state": "running", "timeline": 4}
     (tmp_path / "curl").write_text(f"echo '{json.dumps([leader])}'")
+    assert archive.get(SEGMENT) == 1, "the segment may reach past a fork"
     assert archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") == status
+    assert (tmp_path / "pg_wal" / HISTORY).exists() == (status == 0)

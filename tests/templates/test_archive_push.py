@@ -242,7 +242,7 @@ def test_a_following_site_pushes_several_unmarked_segments_in_a_row(data: Path) 
 def test_a_following_site_pushes_the_copied_histories_that_its_archive_lacks(data: Path) -> None:
     names = [f"pg_wal/0000000{timeline}.history" for timeline in (2, 3, 4)]
     for name in (*names, "standby.signal", "postmaster.opts"):
-        (data / name).write_text("1\t0/3000000\tx\n")
+        (data / name).touch()
     (data / "postgresql.conf").write_text("primary_slot_name = 'far'")
     (data / "histories").write_text("00000003.history")
     status, calls = push(data, "^2 archive-get", site_slot="far")

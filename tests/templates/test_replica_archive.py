@@ -63,15 +63,3 @@ def test_a_shutdown_does_not_wait_for_the_primary(host):
 
 def test_a_history_is_pushed_at_once(host):
     assert push(host, "00000002.history") == (0, 1)
-
-
-@pytest.mark.parametrize(("found", "expected"), [(0, (0, 0)), (1, (0, 1)), (39, (1, 0))])
-def test_a_placeholder_is_pushed_only_into_a_gap(host, found, expected):
-    host.stub("pgbackrest", f"case $* in *archive-get*) exit {found} ;; esac")
-    host.write("pg_wal/00000002.history", "# taken\n")
-    assert push(host, "00000002.history") == expected
-
-
-def test_a_placeholder_releases_no_segment(host):
-    host.write("pg_wal/00000002.history", "# taken\n")
-    assert push(host) == (1, 0)

@@ -47,7 +47,7 @@ def test_it_reserves_the_numbers_that_a_promotion_would_take(
     put(tmp_path / "archive", archived)
     assert run("reserve")[0] == own + reserved
     for timeline in reserved:
-        assert (tmp_path / f"pg_wal/{timeline:08X}.history").read_text().startswith("#")
+        assert (tmp_path / f"pg_wal/{timeline:08X}.history").read_text().startswith("1\t")
 
 
 def test_a_look_changes_nothing_and_saves_the_promotion_its_queries(run, tmp_path):
