@@ -89,6 +89,7 @@ class Folder:
     def refused(self, command: str) -> str:
         """Return the output of a command that fails."""
         done = self.shell(command)
+        print(f"$ {command}\n{done.stdout}")
         assert done.returncode == 1, done.stdout[-3000:]
         return done.stdout
 
