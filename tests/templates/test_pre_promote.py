@@ -38,3 +38,16 @@ def test_the_timelines_prevent_no_promotion(timelines):
 
 def test_the_guard_can_find_patroni():
     assert run("true", "sh -c 'echo $PGHA_PATRONI_PID'", "true") == (0, str(os.getpid()))
+
+
+def test_the_guard_ends_when_patroni_cancels_the_promotion():
+    guard = "sh -c 'echo started; exec sleep 60'"
+    script = files.render(
+        "patroni/pgha-pre-promote.j2", program="true", site_guard=guard, timelines="echo"
+    )
+    with subprocess.Popen(["sh", "-c", script], stdout=subprocess.PIPE, text=True) as hook:
+        assert hook.stdout
+        assert hook.stdout.readline() == "started\n"
+        hook.terminate()
+        assert hook.communicate(timeout=20)[0] == ""  # a guard that lives keeps the pipe open
+    assert hook.returncode == 1
