@@ -25,8 +25,9 @@ def run(tmp_path):
         (tmp_path / "log").write_text("")
         path = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
         subprocess.run(["sh", "-c", script, "-", command], env=path, timeout=30, check=True)
-        names = sorted(os.listdir(tmp_path / "pg_wal")), (tmp_path / "log").read_text().split()  # noqa: PTH208
-        return tuple([int(name[:8], 16) for name in each] for each in names)
+        kept = sorted(int(file.name[:8], 16) for file in (tmp_path / "pg_wal").iterdir())
+        queried = [int(name[:8], 16) for name in (tmp_path / "log").read_text().split()]
+        return kept, queried
 
     return run
 
