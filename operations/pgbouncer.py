@@ -5,6 +5,9 @@ which has no password and logs in with a client certificate. It then logs in to 
 client, with the SCRAM keys of the client's own login.
 """
 
+import shlex
+from collections.abc import Sequence
+
 from pyinfra import host
 
 from agents.findings.model import STALE_CHANNEL
@@ -17,6 +20,7 @@ from pgha.cluster import Node
 from pgha.postgres import pools
 from pgha.secrets import scram
 from pgha.settings.databases import READS
+from pgha.sql import name_of
 from pgha.systems.versions import Feature
 from pgha.tls import ServiceIdentity
 
@@ -25,7 +29,9 @@ UNITS = "/etc/systemd/system"
 CONFIG, DROP_IN = pools.CONFIG, f"{UNITS}/{UNIT}.d/pgha.conf"
 SOCKET_DIR, AUTH_FILE = "/run/pgbouncer", "/etc/pgbouncer/pgha-users.txt"
 PAUSE_SCRIPT, PAUSE_UNIT = "/usr/local/bin/pgha-pause-pools", "pgha-pause-pools.service"
-RENEW_SCRIPT = "/usr/local/bin/pgha-renew-pools"
+RENEW_SCRIPT, WAIT_SCRIPT = "/usr/local/bin/pgha-renew-pools", "/usr/local/bin/pgha-wait-for-logins"
+# The option of psql before RECONNECT and PAUSE. psql goes on if an older version left no script.
+AFTER_LOGINS = rf"-c '\! {WAIT_SCRIPT}'"
 # A pause waits this long for open transactions, and then this long for another primary.
 DRAIN_SECONDS, PAUSE_SECONDS = 10, 30
 # On an overloaded host, psql alone needs seconds to start. If it is ended, the pools stay paused.
@@ -129,6 +135,7 @@ def configure(node: Node) -> Commands:
     }
     desired = [
         File(DROP_IN, files.render("pgbouncer/service.conf.j2", **values)),
+        File(WAIT_SCRIPT, files.render("pgbouncer/pgha-wait-for-logins.j2", **values), mode="755"),
         File(PAUSE_SCRIPT, files.render("pgbouncer/pgha-pause-pools.j2", **values), mode="755"),
         File(
             f"{UNITS}/{PAUSE_UNIT}", files.render("pgbouncer/pgha-pause-pools.service.j2", **values)
@@ -153,6 +160,7 @@ def _logins(node: Node) -> dict[str, object]:
         "identity": ServiceIdentity(USER, node.name),
         "socket_dir": SOCKET_DIR,
         "psql": node.platform.psql,
+        "after_logins": AFTER_LOGINS,
     }
 
 
@@ -162,18 +170,23 @@ def console(node: Node) -> str:
     return f"runuser -u {USER} -- {node.platform.psql} -XAtq -h {SOCKET_DIR} -p {port}"
 
 
+def reconnect(node: Node, databases: Sequence[str] = ()) -> str:
+    """Return the command that replaces the connections of some databases, or of all."""
+    statements = [f"RECONNECT {name_of(name)}" for name in databases] or ["RECONNECT"]
+    options = " ".join(f"-c {shlex.quote(statement)}" for statement in statements)
+    return f"{console(node)} {AFTER_LOGINS} {options}"
+
+
 def _reload(node: Node, tracked: str) -> str:
     """Return the command that reloads PgBouncer, or restarts it if that is necessary.
 
     A reload applies every setting except for the port, track_extra_parameters and listen_backlog.
     A change of listen_backlog alone causes no restart, which would end all sessions.
     """
-    psql = console(node)
-    is_applied = (
-        f"{psql} -c 'SHOW CONFIG' 2>/dev/null | grep -qF 'track_extra_parameters|{tracked}'"
-    )
+    config = f"{console(node)} -c 'SHOW CONFIG' 2>/dev/null"
+    is_applied = f"{config} | grep -qF 'track_extra_parameters|{tracked}'"
     # PostgreSQL checks logins only when connections open. RECONNECT replaces those that are open.
     return (
         f"systemctl reload {UNIT}"
-        f" && if {is_applied}; then {psql} -c RECONNECT; else systemctl restart {UNIT}; fi"
+        f" && if {is_applied}; then {reconnect(node)}; else systemctl restart {UNIT}; fi"
     )

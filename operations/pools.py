@@ -19,7 +19,7 @@ from pyinfra.api import FactBase
 
 from facts.patroni import PatroniStatus
 from facts.pgbouncer import Backends, PoolAction, PoolerRows
-from operations import guards, operation
+from operations import guards, operation, pgbouncer
 from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT, console
 from operations.util.reading import read_if_up
 from operations.util.run_state import per_run
@@ -31,7 +31,6 @@ from pgha.postgres.pools import fits
 from pgha.postgres.session import conninfo
 from pgha.safety import PatroniMember
 from pgha.settings.databases import READS
-from pgha.sql import name_of
 from pgha.tasks import command
 from pgha.text import listed, printable
 
@@ -66,9 +65,8 @@ def reconnect(node: Node, database: str = "") -> dict[str, bool]:
     """Replace each connection after its transaction; return by HAProxy host whether that worked."""
     has_reads = database in node.cluster.databases and fits(database + READS)
     names = [database, database + READS] if has_reads else [database]
-    statements = [f"RECONNECT {name_of(name)}" for name in names] if database else ["RECONNECT"]
-    options = shlex.join(f"--command={statement}" for statement in statements)
-    return _act(node.cluster, f"timeout {DRAIN_SECONDS} {console(node)} {options}")
+    action = pgbouncer.reconnect(node, names if database else [])
+    return _act(node.cluster, f"timeout {DRAIN_SECONDS} {action}")
 
 
 def log_in(node: Node, passwords: Mapping[str, str]) -> None:

@@ -2,6 +2,7 @@
 
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 
 import psycopg
@@ -77,6 +78,45 @@ def test_reconnect_waits_for_the_transaction(session):
         assert True in found(session)
     assert session.execute("SHOW lock_timeout").fetchone() == ("0",)
     assert "there is no pool for database App" in pgha("reconnect", "App", status=1)
+
+
+HELD_LOGINS = """
+CREATE FUNCTION hold() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN
+    IF session_user = 'app' THEN PERFORM pg_advisory_xact_lock_shared(1); END IF;
+END$$;
+CREATE EVENT TRIGGER hold ON login EXECUTE FUNCTION hold()"""
+IN_LOGIN = "SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
+WAITS_FOR_LOGINS = "until pgrep -f 'psql -XAq[R]'; do sleep 0.05; done"
+
+
+def pause():
+    bed.on("haproxy", "systemctl start pgha-pause-pools && systemctl stop pgha-pause-pools")
+
+
+@contextmanager
+def held_logins():
+    """Let the logins of app wait for an advisory lock."""
+    bed.on(bed.primary(), "psql -v ON_ERROR_STOP=1 app", user="postgres", stdin=HELD_LOGINS)
+    try:
+        yield
+    finally:
+        bed.on(bed.primary(), "psql -c 'DROP FUNCTION hold CASCADE' app", user="postgres")
+
+
+@pytest.mark.parametrize("change", [lambda: pgha("reconnect"), pause], ids=["reconnect", "pause"])
+def test_a_planned_change_ends_no_login_of_pgbouncer(change):
+    """PgBouncer would count it as failed, and disconnect the clients of that pool."""
+    with bed.connect(bed.POOLED) as client, bed.connect(bed.RW) as direct, held_logins():
+        pgha("reconnect")
+        with ThreadPoolExecutor() as threads, direct.transaction():
+            direct.execute("SELECT pg_advisory_xact_lock(1)")
+            query = threads.submit(client.execute, "SELECT pg_backend_pid()")
+            bed.wait_until("a login", lambda: direct.execute(IN_LOGIN).fetchone())
+            login = direct.execute(IN_LOGIN).fetchone()
+            changed = threads.submit(change)
+            bed.on("haproxy", f'timeout 30 sh -c "{WAITS_FOR_LOGINS}"', check=False)
+        changed.result()
+        assert query.result().fetchone() == login
 
 
 def test_the_check_names_a_client_that_listens(session):

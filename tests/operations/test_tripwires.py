@@ -30,6 +30,7 @@ OWN_OPTIONS = {
     "facts/findings.py": "PgBouncer's console",
     "operations/pgbouncer.py": "PgBouncer's console",
     "templates/pgbouncer/pgha-pause-pools.j2": "PgBouncer's console",
+    "templates/pgbouncer/pgha-wait-for-logins.j2": "PgBouncer's console",
     "facts/network.py": "an application's role",
     "facts/old_host.py": "it reads all parameters, so it sets only search_path",
     "facts/parameters.py": "a new, empty server",

@@ -40,7 +40,7 @@ def restart(node: Node, step: HostStep) -> Commands:
 def _command(node: Node, service: str) -> str:
     # A reload starts the new HAProxy, while the old process finishes its sessions.
     if service == "haproxy":
-        return f"systemctl reload haproxy && cd / && {pgbouncer.console(node)} -c RECONNECT"
+        return f"systemctl reload haproxy && cd / && {pgbouncer.reconnect(node)}"
     if service == "etcd":  # `systemctl restart` would wait forever if it does not come back
         return "systemctl stop etcd && systemctl start --no-block etcd"
     return f"systemctl restart {service}"
