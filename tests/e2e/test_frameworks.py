@@ -42,8 +42,11 @@ def test_migrations_cause_only_the_errors_of_a_direct_connection():
             # Rails and node-pg-migrate cannot release their lock on another connection.
             assert tool.wait() == 0 or "Failed to release" in str(tool.lines), tool.lines
             migrate_as_in_the_manual(name, 3)
+        wait_working(pooled)  # the pool is renewed only after the first error
         with serving(bed.POOLED) as restarted:
             pass
+    for host in bed.TARGET.names("haproxy"):
+        print(bed.on(host, "journalctl -bq -u pgha-unfreeze -o short-precise"))
     assert errors(pooled) <= errors(direct)
     assert errors(restarted) == set()
 
