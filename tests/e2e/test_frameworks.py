@@ -46,7 +46,7 @@ def test_migrations_cause_only_the_errors_of_a_direct_connection():
         with serving(bed.POOLED) as restarted:
             pass
     for host in bed.TARGET.names("haproxy"):
-        print(bed.on(host, "journalctl -bq -u pgha-unfreeze -o short-precise"))
+        print(bed.on(host, "journalctl -q -b -u pgha-unfreeze -o short-precise"))
     assert errors(pooled) <= errors(direct)
     assert errors(restarted) == set()
 
