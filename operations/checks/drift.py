@@ -11,9 +11,10 @@ from collections.abc import Mapping
 from pyinfra import host, inventory
 
 from facts.postgresql import FileParameters
-from operations import preview, run
+from operations import preview, record, run
 from operations.internals import steps
 from operations.patroni import failover_slots
+from operations.preflight import changes
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
 from pgha.postgres import member_config
@@ -45,6 +46,8 @@ def collect(node: Node | None) -> None:
     # A drift check only compares, so no operation may run.
     steps.skip(host)
     if node and node.is_postgres and (parameters := read(FileParameters, **node.server)):
+        if node.host.is_dedicated:  # its sizes follow its own hardware
+            node = changes.add_hardware(node, record.applied[node.name])
         _parameters[node.name] = comparable(node, parameters)
     _differences[host.name] = [*dict.fromkeys(differences)]
     if _differences.keys() >= {each.name for each in inventory.get_active_hosts()}:
