@@ -26,7 +26,7 @@ def is_gone():
 
 
 def without_psql(monkeypatch, folder):
-    for name in ("ssh", "cat", "docker"):
+    for name in ("ssh", "ssh-keygen", "cat", "docker"):
         (folder / name).symlink_to(str(shutil.which(name)))
     monkeypatch.setenv("PATH", str(folder))
 
