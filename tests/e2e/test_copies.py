@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 from contextlib import contextmanager, suppress
+from pathlib import Path
 
 import pytest
 
@@ -26,8 +27,10 @@ def is_gone():
 
 
 def without_psql(monkeypatch, folder):
-    for name in ("ssh", "ssh-keygen", "cat", "docker"):
-        (folder / name).symlink_to(str(shutil.which(name)))
+    programs = {program.name for place in os.get_exec_path() for program in Path(place).glob("*")}
+    for name in programs - {"psql"}:
+        if program := shutil.which(name):
+            (folder / name).symlink_to(program)
     monkeypatch.setenv("PATH", str(folder))
 
 
