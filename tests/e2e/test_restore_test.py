@@ -168,6 +168,8 @@ def test_pgbackrest_verify_fails_for_a_damaged_file(backup: str, kind: str) -> N
     with damaged(paths[0]):
         output = bed.on("pgbackrest", f"systemctl start {unit} && echo passed", check=False)
         assert output == ""
+        metrics = bed.on("pgbackrest", "cat /var/lib/pgha/metrics/pgha_check_verify.prom")
+        assert "\npgha_check_damaged{" in metrics
     bed.on("pgbackrest", f"systemctl start {unit}")
 
 
