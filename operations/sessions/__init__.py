@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -148,8 +149,8 @@ def start(name: str, words: Sequence[str], user: str = "postgres", **streams: An
     begin()
     process = subprocess.Popen(_ssh(name, command), stdin=subprocess.PIPE, **streams)
     if process.stdin and password:
-        process.stdin.write(password.encode())
-        process.stdin.flush()
+        with suppress(BrokenPipeError):  # ssh has failed already, and its output says why
+            os.write(process.stdin.fileno(), password.encode())  # a buffer would fail again later
     return process
 
 

@@ -45,6 +45,20 @@ def test_the_password_for_sudo_is_in_no_command_line(monkeypatch) -> None:
     assert (b"s3cret" in command, stdin) == (False, b"s3cret\nSELECT")
 
 
+@pytest.mark.parametrize("popen", [subprocess.Popen, gevent.subprocess.Popen])
+def test_ssh_can_fail_before_it_gets_the_password_for_sudo(popen, monkeypatch) -> None:
+    def ended(*words, **streams):
+        process = popen(*words, **streams)
+        process.wait()
+        return process
+
+    answer(monkeypatch, node1="echo Connection refused >&2; exit 255")
+    monkeypatch.setattr(connection, "given_sudo_password", lambda _: "s3cret")
+    monkeypatch.setattr(connection, "sudo_password", lambda _: "s3cret")
+    monkeypatch.setattr(subprocess, "Popen", ended)
+    assert sessions.output_of("node1", ["true"]) == (255, ["Connection refused"])
+
+
 def test_the_banner_of_a_login_is_no_part_of_the_output(monkeypatch) -> None:
     monkeypatch.setattr(connection, "given_sudo_password", lambda _: "")
     monkeypatch.setattr(sessions, "_sudo", lambda words, _: shlex.join(words))
