@@ -150,7 +150,8 @@ def start(name: str, words: Sequence[str], user: str = "postgres", **streams: An
     process = subprocess.Popen(_ssh(name, command), stdin=subprocess.PIPE, **streams)
     if process.stdin and password:
         with suppress(BrokenPipeError):  # ssh has failed already, and its output says why
-            os.write(process.stdin.fileno(), password.encode())  # a buffer would fail again later
+            # Without the buffer, or close() would raise the error again.
+            os.write(process.stdin.fileno(), password.encode())
     return process
 
 

@@ -31,7 +31,7 @@ def test_a_deploy_refuses_to_remove_a_package(folder: Folder) -> None:
 
 def test_an_older_cluster_keeps_firewalld_and_the_check_warns(folder: Folder) -> None:
     released = control.release("f4a13fa9")
-    # The last test's lock can last another second, and that version does not wait for it.
+    # The previous run can hold the lock for another second, and version 0.2 does not wait.
     bed.on(HOST, "flock /run/pgha.lock true")
     folder.run(f"cd {released} && python -m pyinfra {folder.inventory} deploy.py -y")
     assert "cloud-init was removed from node1" in folder.run("pgha deploy -y && pgha check")
