@@ -150,7 +150,7 @@ def start(name: str, words: Sequence[str], user: str = "postgres", **streams: An
     process = subprocess.Popen(_ssh(name, command), stdin=subprocess.PIPE, **streams)
     if process.stdin and password:
         with suppress(BrokenPipeError):  # ssh has failed already, and its output says why
-            # Without the buffer, or close() would raise the error again.
+            # Bypass the buffer: close() would flush it, and raise the error again.
             os.write(process.stdin.fileno(), password.encode())
     return process
 
