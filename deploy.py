@@ -34,6 +34,7 @@ from operations import (
     unfreeze,
 )
 from operations.patroni import logins
+from operations.preflight import secrets_id
 from operations.procedures.leaving import remove
 from operations.secrets import save_secrets
 from operations.tls import company
@@ -48,6 +49,8 @@ if run.begin_phase("firewall"):
     firewall.deploy(node)
 if run.begin_phase("ssh_trust") and node.has_backup_peers:
     ssh_trust.deploy(node)
+if run.includes_phase("patroni"):
+    secrets_id.deploy(node)
 for secrets in host.loop(steps):  # only a new CA takes more than one step
     save_secrets(node, secrets)
     if run.begin_phase("certificates"):

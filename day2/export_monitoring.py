@@ -11,9 +11,11 @@ With `--data into=FOLDER`, it adds the cluster to a folder that several clusters
 
 from operations import preflight, run
 from operations.monitoring import export
+from operations.preflight import secrets_id
 from operations.secrets import require_secrets
 
 secrets = require_secrets("the CA signs the certificate")
-cluster = preflight.enter().cluster
-if run.first_of(cluster.hosts):
-    export.export_configuration(cluster=cluster, secrets=secrets)
+node = preflight.enter()
+secrets_id.refuse(node)
+if run.first_of(node.cluster.hosts):
+    export.export_configuration(cluster=node.cluster, secrets=secrets)

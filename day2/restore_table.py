@@ -13,6 +13,7 @@ missing (INSERT … SELECT), then drop the schema.
 
 from operations import preflight
 from operations.pgbackrest import place
+from operations.preflight import secrets_id
 from operations.procedures.restore import recover, source, tables
 from operations.secrets import require_secrets
 
@@ -21,6 +22,8 @@ node = preflight.enter()
 if place.is_here(node):
     request = tables.request_of_run(node.cluster)
     secrets = require_secrets("loading needs the application's password") if request.load else None
+    if secrets:
+        secrets_id.refuse(node)
     repository = source.selected_repository(node.cluster)
     recover.flush_wal(node, repository.number, is_same_database=not repository.as_of)
     tables.dump(node=node, request=request)

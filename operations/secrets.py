@@ -1,23 +1,23 @@
 """The cluster's secrets on the control machine: load, create, require and replace them."""
 
 import os
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from pyinfra import host, inventory, state
+from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 
 from operations import Commands, failed_hosts, operation, record, run
 from operations.util import other_site
 from operations.util.errors import report_errors
 from operations.util.run_state import once, per_run
-from operations.util.screen import say, tell
+from operations.util.screen import say
 from pgha import secrets as secret_values
 from pgha import sites
 from pgha.cluster import Node
 from pgha.deploy.record import Record
 from pgha.errors import ClusterError
-from pgha.inventory import sharing
 from pgha.secrets import Secrets, ca_rotation, git, store
 from pgha.secrets.store import Source
 from pgha.tasks import command
@@ -128,7 +128,8 @@ def require_secrets(purpose: str) -> Secrets:
     if secrets_are_new():
         raise ClusterError(
             f"there is no {secrets_source().path}: {purpose}",
-            "Copy the file to this machine. The first deploy of a cluster creates it.",
+            "Copy the file to this machine, or rename it if it has another name. The first deploy"
+            " of a cluster creates it.",
         )
     return load_secrets()
 
@@ -138,49 +139,11 @@ def _new_ca() -> CertificateAuthority:
     return new_ca(cluster.general.name, cluster.tls.ca_days, utc_now())
 
 
-@once
 @report_errors()
-def refuse_foreign(is_new: bool) -> None:
-    """Refuse the secrets of another cluster, or warn if this one has them already.
-
-    + is_new: no host of the cluster has been deployed
-    """
-    if secrets_are_new():
-        return
-    is_chosen = any(
-        os.environ.get(f"PGHA_{name.upper()}") or name in inventory.get_override_data()
-        for name in store.SETTINGS
-    )
-    file, source = run.inventory_file(), secrets_source()
-    groups = {**inventory.group_data, "all": inventory.get_data()}
-    neighbors = sharing.neighbors(file, source, groups) if file.suffix and not is_chosen else []
-    use = sharing.Use(run.cluster(), load_secrets(), source, file, neighbors)
-    if is_new and not is_chosen:
-        use.refuse_new_cluster()
-    if run.options().rotates:
-        use.refuse_rotation()
-    if warning := use.warning():
-        tell(f"Warning: {warning}")
-
-
-@once
-@report_errors()
-def refuse_exposed() -> None:
-    """Refuse to create a secrets file that git would commit, and warn about one that exists."""
-    files = {secrets_source(): secrets_are_new()}
-    if other := _other_site():
-        files[other.source] = other.is_new
-    for source, is_new in files.items():
-        if source.command or not git.would_commit(source.path):
-            continue
-        problem = f"git does not ignore {source.path}, the file for the cluster's secrets"
-        hint = f"Add the line {source.path.name} to .gitignore."
-        if is_new and not run.is_preview():
-            raise ClusterError(problem, hint)
-        tell(
-            f"Warning: {problem}. {hint} If it was added, run `git rm --cached {source.path}`. If"
-            ' it was pushed, follow "After a stolen laptop" in docs/secrets.md.'
-        )
+def require_private(source: Source) -> None:
+    """Refuse a run that would write to a file in git, before it changes any host."""
+    if not source.command:
+        git.refuse_tracked(source.path)
 
 
 def save_secrets(node: Node, secrets: Secrets) -> None:
@@ -193,10 +156,13 @@ def save_secrets(node: Node, secrets: Secrets) -> None:
     if not run.first_of(node.cluster.hosts):
         return
     if other and other.is_new and secrets == steps[1]:
+        require_private(other.source)
         create_file_of_second_site(other=other)
     if secrets_are_new():
+        require_private(secrets_source())
         create_file()
     elif (index := steps.index(secrets)) > 0:
+        require_private(secrets_source())
         replace_file(node=node, old=steps[index - 1], new=secrets)
 
 
@@ -204,13 +170,26 @@ def save_secrets(node: Node, secrets: Secrets) -> None:
 @report_errors()
 def save_passwords() -> None:
     """Save the new passwords now: one of the user's own steps may need them before the deploy."""
-    old, new = None if secrets_are_new() else load_secrets(), secrets_to_deploy()[0]
-    if old != new:
-        _save(old, new)
+    if not _saved():
+        _save(secrets_to_deploy()[0])
 
 
-def _save(old: Secrets | None, new: Secrets) -> None:
-    if new not in _saved():
+def save_id(new_id: str) -> None:
+    """Change only the ID of the stored secrets."""
+    _save(_stored() or load_secrets(), new_id)
+
+
+def _stored() -> Secrets | None:
+    """Return what the source has now."""
+    if _saved():
+        return _saved()[-1]
+    return None if secrets_are_new() else load_secrets()
+
+
+def _save(new: Secrets, new_id: str = "") -> None:
+    old = _stored()
+    new = replace(new, id=new_id or (old or new).id)
+    if new != old:
         store.save(old, new, secrets_source())
         _saved().append(new)
 
@@ -219,7 +198,7 @@ def _save(old: Secrets | None, new: Secrets) -> None:
 def create_file() -> Commands:
     """Write new secrets to the secrets file; `--dry` writes none."""
     source = secrets_source()
-    yield FunctionCommand(_save, (None, load_secrets()), {})
+    yield FunctionCommand(_save, (load_secrets(),), {})
     say(f"the secrets are in {source.name}: keep a copy in a safe place")
 
 
@@ -248,7 +227,7 @@ def replace_file(node: Node, old: Secrets, new: Secrets) -> Commands:
             "Repair that host, then run this again to continue the rotation.",
         )
     source = secrets_source()
-    yield FunctionCommand(_save, (old, new), {})
+    yield FunctionCommand(_save, (new,), {})
     say(f"{source.name} has the new secrets: if this run is interrupted, run it again or deploy")
 
 

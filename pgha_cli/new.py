@@ -13,7 +13,6 @@ from operations.util import files
 from pgha.errors import ClusterError
 from pgha.inventory import project_files
 from pgha.inventory.examples import BACKUP, CLUSTER, DATABASE, HAPROXY
-from pgha.secrets import git
 from pgha.settings.literals import wrapped
 from pgha_cli import new_bucket
 
@@ -85,10 +84,7 @@ def _is_complete(folder: Path, target: str) -> bool:
         case "config.py":
             return project_files.is_configured(folder)
         case ".gitignore":
-            is_exposed = git.would_commit(folder / "secrets.yml")
-            if is_exposed is None:  # not a repository yet
-                return bool({git.PATTERN, "secrets.yml"} & {*text.splitlines()})
-            return path.is_file() and not is_exposed
+            return path.is_file()  # pgha adds each private file when it writes it
         case "inventory.py":
             return bool(CLUSTER.search(text))
     # New settings would rename a cluster that has been deployed with the default name.

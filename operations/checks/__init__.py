@@ -34,6 +34,7 @@ from operations.checks import (
 )
 from operations.checks.report import print_report
 from operations.checks.result import NOTHING, Check, Readings
+from operations.preflight import secrets_id
 from operations.util.reading import forget, read_together
 from operations.util.run_state import per_run
 from operations.util.wait import within
@@ -128,6 +129,8 @@ _readings = per_run(lambda: Readings(dict))
 def check_cluster(node: Node, secrets: Secrets) -> None:
     readings = _readings()
     read_in_advance(node=node)
+    if run.task().name == "check":  # other tasks have done this before their first change
+        secrets_id.compare(node=node)
     run_checks(node=node, secrets=secrets, checks=CHECKS, readings=readings)
     # If the host that runs a check for all of them is lost meanwhile, the next one runs it here.
     first = [check for check in CHECKS if check.scope == "first"]

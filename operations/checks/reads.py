@@ -8,6 +8,7 @@ from facts.host import FreeSpace
 from facts.host_needs import HostLacks
 from facts.pgbackrest import PgbackrestInfo, ScheduledCheckResults
 from facts.postgresql import ParameterValues, TablespaceDirectories
+from facts.secrets import DeployedSecrets
 from facts.services import OutdatedServices
 from facts.tls import TrustedCertificates
 from facts.together import Request
@@ -31,6 +32,7 @@ def of_the_checks(node: Node) -> list[Request]:
         (FreeSpace, {"paths": written_directories(node)}),
         (OutdatedServices, {}),
         (TrustedCertificates, {}),
+        (DeployedSecrets, {}),
         *certificates.requests(node),
         packages.request(node),
         hosts.updates_request(node),

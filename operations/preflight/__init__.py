@@ -22,16 +22,16 @@ from operations.preflight import (
     other_software,
     reads,
     releases,
+    secrets_id,
     site,
 )
 from operations.preflight.entrance import enter, enter_if_fit, survey
 from operations.secrets import (
     SECRETS_LOST,
     load_secrets,
-    refuse_exposed,
-    refuse_foreign,
     require_secrets,
     secrets_are_new,
+    secrets_source,
     secrets_to_deploy,
 )
 from operations.tls import company
@@ -76,8 +76,6 @@ def check() -> tuple[Node, list[Secrets]]:
     # This compares the current ones: new passwords would make an old secrets file look new.
     node, applied = _compare_record(node, load_secrets())
     record.remember(node.name, applied)
-    refuse_foreign(is_new=not (applied.settings or changes.record_of_another_host(node).settings))
-    refuse_exposed()
     _refuse_old_system(node, applied)
     # No problem of a host may prevent the renewal of certificates.
     if run.task() is not RENEWAL:
@@ -120,6 +118,7 @@ def check_running(purpose: str, as_applied: bool = False) -> tuple[Node, Secrets
 
 def _compare_record(node: Node, secrets: Secrets) -> tuple[Node, Record]:
     """Return the host with the hardware that PostgreSQL's parameters follow, and its record."""
+    secrets_id.refuse(node)
     applied: Record = _read(changes.request(node))
     node = changes.add_hardware(node, applied)
     changes.refuse(node, secrets, applied)
@@ -203,6 +202,6 @@ def _refuse_new_secrets(node: Node) -> None:
             changes.require_cluster(node, name)
             raise ClusterError(
                 f"{name} belongs to a cluster (it has {CA_FILE}), but there is no secrets file",
-                f"Restore the secrets file. {SECRETS_LOST} A new cluster needs hosts of its own,"
-                " also for backups, or newly installed ones.",
+                f"Restore the secrets, or move them, to {secrets_source().name}. {SECRETS_LOST} A"
+                " new cluster needs hosts of its own, also for backups, or newly installed ones.",
             )

@@ -1,24 +1,22 @@
 """The one entrance of all tasks: identify the hosts, lock, and refuse what a row does not allow."""
 
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
 
-from gevent.pool import Group
-from pyinfra import host, inventory, logger, state
-from pyinfra.context import ctx_config, ctx_host
+from pyinfra import host, logger
 
 from facts.etcd import EtcdHasLeader
 from facts.host import HostIdentity
 from facts.patroni import PatroniStatus
+from facts.secrets import DeployedSecrets
 from facts.together import Request
 from facts.unfinished import OpenImports, Unfinished
 from operations import run
 from operations.preflight import backup, changes, disks, hosts, lock, site
 from operations.util import connection
 from operations.util.errors import report_errors
-from operations.util.reading import read, read_together
+from operations.util.reading import on_each, read, read_together
 from operations.util.run_state import once, per_run
 from pgha.cluster import SSH_PORT, Node
 from pgha.errors import ClusterError
@@ -29,7 +27,6 @@ from pgha.safety import PatroniMember, leader
 from pgha.systems import platforms
 from pgha.tasks import ANY, OUTAGES, State, command
 
-T = TypeVar("T")
 More = Callable[[Node], Sequence[Request]]
 # systemd-logind treats users with a higher uid as people.
 LAST_SYSTEM_UID = 999
@@ -91,7 +88,7 @@ def _pass(more: More, leaving: Sequence[Host], drops_unfit: bool) -> None:
     hosts.require_needed()
     found.leaving = [each for each in leaving if each.name in active]
     known = {each.name: each for each in (*leaving, *run.cluster().hosts) if each.name in active}
-    for name, node in _on_each(known, lambda name: _identify(known[name])).items():
+    for name, node in on_each(known, lambda name: _identify(known[name])).items():
         if isinstance(node, Node):
             found.nodes[name] = node
         elif drops_unfit and run.active_hosts() != [name]:  # without a host, pyinfra prints nothing
@@ -125,19 +122,6 @@ def _refuse_states(found: Survey) -> None:
             raise ClusterError(problem, condition.hint)
 
 
-def _on_each(names: Iterable[str], function: Callable[[str], T]) -> dict[str, T | ClusterError]:
-    """Call a function for all hosts at once, each time as if that host's script did."""
-
-    def call(name: str) -> tuple[str, T | ClusterError]:
-        with ctx_config.use(state.config), ctx_host.use(inventory.get_host(name)):
-            try:
-                return name, function(name)
-            except ClusterError as error:
-                return name, error
-
-    return dict(Group().map(call, names))
-
-
 def _look(found: Survey, more: More) -> None:
     """Add what is unusual. This reads each host with one command, and only what matters."""
     task, nodes = run.task(), found.nodes
@@ -146,10 +130,11 @@ def _look(found: Survey, more: More) -> None:
 
     def look(name: str) -> object:
         work: Request = Unfinished, {"data_dir": nodes[name].cluster.postgresql.data_dir}
-        own = [changes.request(nodes[name]), *more(nodes[name]), *live.get(name, ())]
-        return (read_together([work, *own]) or [None])[0]
+        applied: list[Request] = [changes.request(nodes[name]), (DeployedSecrets, {})]
+        others = [*applied, *more(nodes[name]), *live.get(name, ())]
+        return (read_together([work, *others]) or [None])[0]
 
-    results = _on_each(nodes, look) if matters or task.locks else {}
+    results = on_each(nodes, look) if matters or task.locks else {}
     for name, work in results.items():
         if isinstance(work, states.Work):
             found.work[name] = work

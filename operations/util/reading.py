@@ -7,20 +7,23 @@ restart, a switchover or a deletion reads it again (`fresh`), and so does each r
 
 import time
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from gevent.lock import BoundedSemaphore
+from gevent.pool import Group
 from pyinfra import host, inventory, state
 from pyinfra.api import FactBase
 from pyinfra.api.exceptions import ConnectError
+from pyinfra.context import ctx_config, ctx_host
 
 from facts.together import Request, Together
 from operations.internals import steps
 from operations.util import connection
 from operations.util.arguments import of_pgha
 from operations.util.run_state import per_run
+from pgha.errors import ClusterError
 
 T = TypeVar("T")
 # Without -y, a deploy may wait for its confirmation for hours, while the hosts change.
@@ -74,6 +77,19 @@ def read_if_up(fact: type[FactBase[T]], on: str, fresh: bool = False, **argument
         return read(fact, on, fresh, **arguments)
     except ConnectError:
         return None
+
+
+def on_each(names: Iterable[str], function: Callable[[str], T]) -> dict[str, T | ClusterError]:
+    """Call a function for all hosts at once, each time as if that host's script did."""
+
+    def call(name: str) -> tuple[str, T | ClusterError]:
+        with ctx_config.use(state.config), ctx_host.use(inventory.get_host(name)):
+            try:
+                return name, function(name)
+            except ClusterError as error:
+                return name, error
+
+    return dict(Group().map(call, names))
 
 
 def _read(source: Any, fact: type[FactBase[T]], fresh: bool, arguments: dict[str, Any]) -> T:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from itertools import accumulate
 from typing import Any
+from uuid import UUID
 
 from pgha.errors import ClusterError
 from pgha.secrets import ca_rotation, document
@@ -36,6 +37,7 @@ class Secrets:
 
     + roles: the passwords of the roles in postgresql_roles, by name
     + generation: each change raises it, so that a deploy can refuse an older copy of the secrets
+    + id: which hosts they belong to, see identity.py
     """
 
     superuser: str
@@ -51,6 +53,7 @@ class Secrets:
     # By repository: the keys that its type needs, and its own passphrase if it has one.
     repositories: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     generation: int = 1
+    id: str = ""
 
     def role(self, name: str) -> str:
         """Return the password of a role; raises ClusterError if it is missing."""
@@ -122,7 +125,8 @@ def _fingerprint(password: str) -> str:
 
 
 ROLES, REPOSITORIES, GENERATION = "roles", "repositories", "generation"
-OTHERS = (ROLES, REPOSITORIES, GENERATION)
+ID, NEW = "id", "new"
+OTHERS = (ROLES, REPOSITORIES, GENERATION, ID)
 NAMES = tuple(name for name in Secrets.__dataclass_fields__ if name not in OTHERS)
 PEM = ("ca_key", "ca_certificate")
 # What `rotate=` cannot replace, and why.
@@ -194,7 +198,7 @@ def _random() -> str:
 def generate(ca: CertificateAuthority, roles: Iterable[str], keys: object = None) -> Secrets:
     """Return new secrets, with the keys of repositories that the user has given."""
     passwords: dict[str, Any] = {name: _random() for name in NAMES if name not in PEM}
-    passwords |= {ROLES: {name: _random() for name in roles}, REPOSITORIES: keys}
+    passwords |= {ROLES: {name: _random() for name in roles}, REPOSITORIES: keys, ID: NEW}
     return validate(passwords | {"ca_key": ca.key, "ca_certificate": ca.certificate})
 
 
@@ -233,7 +237,20 @@ def validate(values: Mapping[str, Any]) -> Secrets:
     # A command may print PEM without the last newline, but the files on the hosts have one.
     pem = {name: f"{values[name].rstrip()}\n" for name in PEM}
     passwords = {name: values[name] for name in NAMES} | pem
-    return Secrets(**passwords, roles=roles, repositories=repositories, generation=generation)
+    return Secrets(
+        **passwords, roles=roles, repositories=repositories, generation=generation, id=_id(values)
+    )
+
+
+def _id(values: Mapping[str, Any]) -> str:
+    text = str(values.get(ID) or "").strip().lower()
+    try:
+        return text if text in ("", NEW) else str(UUID(text))
+    except ValueError:
+        raise ClusterError(
+            f"{ID} is neither {NEW} nor a UUID",
+            'See "Which secrets a cluster uses" in docs/secrets.md.',
+        ) from None
 
 
 def _check_password(what: str, value: Any) -> None:

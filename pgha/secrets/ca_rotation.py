@@ -159,6 +159,11 @@ def next_step(before: Stage, now: Stage, may_write: bool) -> str:
     )
 
 
+def is_trusted(ca: CertificateAuthority, trusted: str) -> bool:
+    """Return whether a host's CA file has a certificate of the secrets, in any stage."""
+    return not {*_blocks(trusted)}.isdisjoint(_blocks(ca.certificate))
+
+
 def newer_ca(trusted: str, ca: CertificateAuthority) -> str | None:
     """Return the subject of a newer CA that a host trusts and the secrets lack, or None.
 

@@ -1,28 +1,58 @@
-"""Whether git would commit a secrets file. Only git itself knows all of its rules."""
+"""Keep private files out of git. Only git itself knows all of its rules."""
 
+import os
+import re
 import subprocess
 from pathlib import Path
 
-PATTERN = "secrets*.yml"
+from pgha.errors import ClusterError
 
 
-def would_commit(path: Path) -> bool | None:
-    """Return whether `git add` would store a file in plain text; None outside of a repository."""
+def ignore(path: Path, wildcard: str = "") -> None:
+    """Make git ignore a file before it is written; raises ClusterError or OSError.
+
+    The line goes into the .gitignore beside the file, which overrides those above it. That also
+    works in a folder that becomes a repository later.
+
+    + wildcard: follows the file's name
+    """
+    refuse_tracked(path)
     path = path.resolve()
-    ignored = _git(path, "check-ignore")
-    if ignored is None or ignored.returncode > 1:
-        return None
-    if ignored.returncode == 0:
-        return False
-    # git-crypt and transcrypt encrypt a file in a filter.
-    attribute = _git(path, "check-attr", "filter")
-    return not (attribute and b"crypt" in attribute.stdout.rpartition(b": ")[2])
+    if _is_encrypted(path) or _git(path, "check-ignore", "--", f"./{path.name}{wildcard}"):
+        return
+    file = path.with_name(".gitignore")
+    line = "/" + re.sub(r"[][*?\\ ]", r"\\\g<0>", path.name) + wildcard
+    old = file.read_bytes() if file.exists() else b""
+    # In a repository, git has just said that the present lines are not enough.
+    if _git(path, "rev-parse", "--git-dir") or os.fsencode(line) not in old.splitlines():
+        with file.open("ab") as new:
+            new.write(b"\n" if old and not old.endswith(b"\n") else b"")
+            new.write(os.fsencode(f"{line}\n"))
 
 
-def _git(path: Path, *words: str) -> "subprocess.CompletedProcess[bytes] | None":
-    folder = next(each for each in path.parents if each.is_dir())
-    command = ["git", "-C", str(folder), *words, "--", str(path)]
+def refuse_tracked(path: Path) -> None:
+    """Raise ClusterError if git tracks a file in plain text. No .gitignore changes that."""
+    resolved = path.resolve()
+    is_tracked = _git(resolved, "ls-files", "--", f":(literal){resolved.name}")
+    if is_tracked and not _is_encrypted(resolved):
+        raise ClusterError(
+            f"cannot write secrets to {path}: git tracks this file",
+            f'Run `git rm --cached {path}`. If it was pushed, follow "After a stolen laptop" in'
+            " docs/secrets.md.",
+        )
+
+
+def _is_encrypted(path: Path) -> bool:
+    """Return whether this clone runs the filter of git-crypt or transcrypt for a file."""
+    name = _git(path, "check-attr", "filter", "--", path.name).rpartition(": ")[2]
+    return "crypt" in name and bool(_git(path, "config", f"filter.{name}.clean"))
+
+
+def _git(path: Path, *words: str) -> str:
+    """Return what git prints in the folder of a file; "" outside of a repository."""
+    command = ["git", "-C", str(path.parent), *words]
     try:
-        return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
-    except OSError:  # git is not installed
-        return None
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    except FileNotFoundError:  # git is not installed
+        return ""
+    return done.stdout.decode(errors="replace").strip()

@@ -15,11 +15,18 @@ from typing import Any
 import yaml
 
 from pgha.errors import ClusterError
-from pgha.secrets import NAMES, REPOSITORIES, SHORTEST, Secrets, check_repositories, document, parse
+from pgha.secrets import (
+    NAMES,
+    REPOSITORIES,
+    SHORTEST,
+    Secrets,
+    check_repositories,
+    document,
+    git,
+    parse,
+)
 
 SETTINGS = ("secrets_file", "secrets_command", "secrets_store_command")
-DEFAULT_FILE = "secrets.yml"
-OWN_KEY = re.compile(rf"(?m)^(ca_key|{REPOSITORIES}):".encode())
 # Seconds that a secrets command may take. The user may have to touch a security key.
 COMMAND_TIMEOUT = 120
 LONGEST_QUOTE = 200
@@ -73,18 +80,8 @@ def source(
             raise ClusterError(f"{store_name} is set without {command_name}", "Set both.")
         if file := values.get(file_name):
             return Source("", _relative(parent / str(file)))
-    # Each inventory in a folder gets its own file. Earlier releases had one for all of them.
-    own, common = directory / f"secrets-{name}.yml", directory / DEFAULT_FILE
-    is_first = name != "inventory" and not os.path.lexists(common)
-    return Source("", _relative(own if is_first or _has_secrets(own) else common))
-
-
-def _has_secrets(path: Path) -> bool:
-    """Return whether a file is pgha's. A project may have its own file with such a name."""
-    try:
-        return bool(OWN_KEY.search(path.read_bytes()))
-    except OSError:  # if it exists, reading it reports the reason
-        return os.path.lexists(path)
+    file = "secrets.yml" if name == "inventory" else f"secrets-{name}.yml"
+    return Source("", _relative(directory / file))
 
 
 def _command(values: Mapping[str, Any], name: str) -> str:
@@ -243,6 +240,7 @@ def replace(old: Secrets, new: Secrets, path: Path) -> None:
 def write_private(path: Path, content: str) -> None:
     """Write a new file with mode 0600; raises ClusterError if there is one already."""
     try:
+        git.ignore(path)
         descriptor = _create_private(path)
     except OSError as error:
         raise ClusterError(
@@ -268,6 +266,8 @@ def _create_private(path: Path) -> int:
 def _write_temporary(secrets: Secrets, path: Path) -> Path:
     """Write the secrets to a new file beside `path`, and flush it to the disk."""
     temporary = path.with_name(f".{path.name}.{os.getpid()}")
+    git.ignore(path)
+    git.ignore(path.with_name(f".{path.name}."), "*")  # a killed run leaves the temporary file
     descriptor = _create_private(temporary)
     try:
         with os.fdopen(descriptor, "w") as file:

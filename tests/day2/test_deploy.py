@@ -513,7 +513,7 @@ def test_the_first_deploy_creates_strong_secrets_and_shows_none(tmp_path: Path) 
     assert len(set(values)) == len(NAMES) + 1  # and the password of the role app
     assert min(map(len, values)) >= 32
     assert [value for value in values if value in run.output] == []
-    assert [path.name for path in file.parent.iterdir()] == ["secrets.yml"]
+    assert {path.name for path in file.parent.iterdir()} == {".gitignore", "secrets.yml"}
 
 
 def test_an_exporter_that_the_release_lacks_is_left_out(secrets_file: Path) -> None:

@@ -106,14 +106,6 @@ def secrets(project: Path) -> dict[str, str]:
     return {path.stem: path.read_text() for path in project.glob("inventories/*.yml")}
 
 
-def test_no_secrets_are_created_that_git_would_commit(project: Path) -> None:
-    for command in (f"pyinfra {STAGING} deploy.py -y", f"pgha -c {PRODUCTION} deploy"):
-        assert "git does not ignore inventories/secrets-" in run(f"! {command} 2>&1", project)
-    assert not secrets(project)
-    assert "secrets*.yml" in run("pgha new . && rm inventory.py", project)
-    (project / ".gitignore").write_text("secrets*.yml\n")
-
-
 def test_each_environment_gets_its_own_cluster_and_secrets(project: Path) -> None:
     output = run(f"pyinfra {STAGING} deploy.py -y 2>&1", project)
     output += run(f"pgha -c {PRODUCTION} deploy 2>&1", project)
@@ -124,6 +116,15 @@ def test_each_environment_gets_its_own_cluster_and_secrets(project: Path) -> Non
     assert {bed.on(name, "cat /tmp/greeting").strip() for name in ("node1", "node3")} == {"Ours 1"}
     assert "secrets-" not in run("git add -n .", project)
     assert "production" in run(f"pgha -c {project / PRODUCTION} status", project.parent)
+
+
+def test_staging_does_not_get_the_secrets_of_production(project: Path) -> None:
+    before = secrets(project), bed.on("node1", "cat /etc/pgha/ca.crt")
+    source = "PGHA_SECRETS_FILE=inventories/secrets-production.yml"
+    for command in ("deploy", "deploy --phases certificates", "rotate passwords -y", "check"):
+        output = run(f"! {source} pgha -c {STAGING} {command} 2>&1", project)
+        assert "does not belong to node1" in output
+    assert (secrets(project), bed.on("node1", "cat /etc/pgha/ca.crt")) == before
 
 
 def test_each_program_finds_nothing_to_do_after_the_other(project: Path) -> None:

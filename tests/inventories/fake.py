@@ -24,6 +24,7 @@ from tests.support.clusters import ADDRESSES as _ADDRESSES
 from tests.support.clusters import BUCKET as _BUCKET
 from tests.support.clusters import FIVE_HOSTS as _FIVE_HOSTS
 from tests.support.clusters import REQUEST as _REQUEST
+from tests.support.clusters import SECRETS_ID as _SECRETS_ID
 from tests.support.clusters import cluster_with as _cluster_with
 
 _groups = _FIVE_HOSTS | _json.loads(_os.environ.get("PGHA_GROUPS", "{}"))
@@ -406,6 +407,7 @@ def _outputs(name):
     first = {
         "echo adopting": "restore \nadopting\nleaving\ncas\nbackups",
         "applied.json ; awk": "end",
+        "/etc/pgha/secrets-id 2>": _deployed_secrets(name),
         "readlink -m": "path /data/x\n" * {"haproxy": 0, "pgbackrest": 3}.get(name, 2) + "end",
         "ss -Hlntp": "end",
         "read_paths": "end",
@@ -416,6 +418,13 @@ def _outputs(name):
         "then echo members": "none",
     }
     return {part: changed.get(part, text) for part, text in first.items()} | changed | usual
+
+
+def _deployed_secrets(name):
+    """Without PGHA_DEPLOYED, the hosts have the ID of the tests' secrets, and no CA yet."""
+    deployed = _json.loads(_os.environ.get("PGHA_DEPLOYED", "{}"))
+    own = deployed.get(name, deployed)
+    return [f"id {own.get('id', _SECRETS_ID)}", *own.get("ca", "").splitlines(), "end"]
 
 
 def _identities(name):

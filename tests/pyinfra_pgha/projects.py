@@ -32,6 +32,7 @@ class Project:
     def __init__(self, path: Path) -> None:
         self.path = path
         self.applied: dict[str, object] = {}
+        self.deployed: dict[str, object] = {}  # the ID and the CA on the hosts: see fake.py
         self.write("inventory.py", (ROOT / "tests/inventories/project.py").read_text())
         self.write("config.py", CONFIG_LINE)
         self.write("templates/env.j2", "DATABASE_URL={{ url }}\n")
@@ -52,6 +53,7 @@ class Project:
     def environment(self, web: str = "@local", **state: object) -> dict[str, str]:
         own = {"PGHA_SIMULATION": json.dumps(state), "PGHA_WEB": web}
         own["PGHA_APPLIED"] = json.dumps(self.applied)
+        own["PGHA_DEPLOYED"] = json.dumps(self.deployed)
         return os.environ | ENVIRONMENT | own | {"XDG_STATE_HOME": str(self.path / "state")}
 
     def pyinfra(self, steps: str, *arguments: str, **state) -> Run:
@@ -89,6 +91,6 @@ class Project:
 
 def assert_refused(run: Run, text: str) -> None:
     assert run.code == 1
-    assert text in run.stderr
+    assert text in run.stderr, run.stderr[-2000:]
     assert "Traceback" not in run.output
     assert "Success" not in run.output

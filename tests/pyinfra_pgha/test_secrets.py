@@ -2,22 +2,24 @@
 
 import shutil
 import subprocess
+from dataclasses import replace
 
 import pytest
 
-from pgha.inventory import sharing
 from pgha.secrets import store
 from tests.pyinfra_pgha.projects import APP, CALL, HEAD, assert_refused
-from tests.support.clusters import ROOT
+from tests.support.clusters import OTHER_CA, ROOT, SECRETS
 from tests.support.home import Home
 
 pytestmark = pytest.mark.slow
 FAILING = "if host.name == '@fake/node1':\n    python.call(lambda: 1 / 0)\n"
-ROTATE = ("--dry", "--data=rotate=all")
+OTHER_ID = "0b6c1f0e-3d0a-4c57-9a55-0d3c1e2f4a6b"
+EMPTY = {"id": ""}
+WITHOUT_ID = {"id": "", "ca": SECRETS.ca_certificate}
 
 
 def git(folder, *words):
-    subprocess.run(["git", "-C", str(folder), *words], check=True, capture_output=True)
+    return subprocess.check_output(["git", "-C", str(folder), *words], text=True)
 
 
 # --- saved first ------------------------------------------------------------------------------
@@ -105,7 +107,7 @@ def deploy(project, name, *options, is_bare=False):
 def test_each_inventory_gets_its_own_file(environments):
     for name in ("staging", "production"):
         run = deploy(environments, name, is_bare=True)
-        assert (run.code, "Separate two" in run.output) == (0, False), run.output
+        assert run.code == 0, run.output
     files = sorted(environments.path.glob("inventories/*.yml"))
     assert [each.name for each in files] == ["secrets-production.yml", "secrets-staging.yml"]
     production, staging = map(store.read_file, files)
@@ -115,250 +117,164 @@ def test_each_inventory_gets_its_own_file(environments):
     assert store.read_file(files[1]) != staging
 
 
-def test_a_shared_file_works_until_a_rotation(environments):
-    shared = environments.path / "inventories/secrets.yml"
-    shutil.copy(environments.path / "old.yml", shared)
-    run = deploy(environments, "staging")
-    assert (run.code, "shares inventories/secrets.yml with production.py" in run.stderr) == (
-        0,
-        True,
-    )
-    assert_refused(deploy(environments, "production", "--data=rotate=all"), "cannot rotate")
-    assert_refused(
-        deploy(environments, "staging", is_bare=True), "may have the secrets of production.py"
-    )
-    shutil.copy(shared, shared.with_name("secrets-staging.yml"))
-    assert deploy(environments, "staging", "--data=rotate=all").code == 0
-    assert shared.read_text() == (environments.path / "old.yml").read_text()
-    assert "Separate two" not in deploy(environments, "production").output
+def test_a_missing_file_is_not_replaced_by_another(environments):
+    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
+    missing = "there is no inventories/secrets-staging.yml"
+    run = environments.run("pgha", "-c", "inventories/staging.py", "password", "app")
+    assert_refused(run, missing)
+    environments.write("deploy.py", HEAD + CALL + APP)
+    assert_refused(deploy(environments, "staging", "--limit=web"), missing)
+    assert_refused(deploy(environments, "staging"), "there is no secrets file")
 
 
+def with_id(project, text):
+    """Give the project's secrets another ID, and return a function that reads it."""
+    file = project.path / "secrets.yml"
+    store.replace(store.read_file(file), replace(SECRETS, id=text), file)
+    return lambda: store.read_file(file).id
+
+
+def written_ids(project):
+    """Return the hosts on which a command has written the ID."""
+    writes = (each for each in project.commands() if "secrets-id.pgha-new" in each["command"])
+    return {each["host"] for each in writes}
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "deploy -y", "deploy --phases=certificates", "rotate passwords -y", "switchover -y",
+        "check", "export-monitoring", "restore latest --confirm=pgha",
+        "remove node3 --from=postgres -y", "restore-table orders --at=latest --load",
+    ],
+)  # fmt: skip
+def test_no_command_uses_the_secrets_of_other_hosts(project, words):
+    project.deployed = {"id": OTHER_ID}
+    words = words.replace("node3", "@fake/node3").split()
+    run = project.pgha(CALL, *words, log=str(project.path / "changes"))
+    assert (run.code, run.stderr.count(f"whose secrets have the ID {OTHER_ID}")) == (1, 1)
+    assert not (project.path / "changes").exists()
+
+
+def test_a_failover_does_not_need_the_id(project):
+    project.deployed = {"id": OTHER_ID}
+    run = project.pgha(CALL, "failover", "@fake/node1", "--confirm=pgha", primary="")
+    assert run.code == 0, run.output
+
+
+def test_a_running_cluster_gets_its_id_from_the_next_deploy(project):
+    project.deployed, stored_id = WITHOUT_ID, with_id(project, "")
+    for words in (["switchover", "-y"], ["plan"], ["deploy", "--phases=certificates"]):
+        assert (project.pgha(CALL, *words).code, stored_id()) == (0, "")
+    assert not written_ids(project)
+    assert project.pgha(CALL, "deploy", "-y").code == 0
+    assert len(written_ids(project)) == 5
+    # With a higher generation, the copies of colleagues could not even fail over.
+    assert store.read_file(project.path / "secrets.yml") == replace(SECRETS, id=stored_id())
+    assert len(stored_id()) == len(OTHER_ID)
+
+
+def test_a_copy_without_the_id_gets_that_of_a_host_outside_the_run(project):
+    project.deployed = WITHOUT_ID | {"node3": WITHOUT_ID | {"id": OTHER_ID}}
+    stored_id = with_id(project, "")
+    assert project.pyinfra(CALL, "-y", "--limit=haproxy").code == 0
+    assert stored_id() == OTHER_ID
+
+
+def test_secrets_without_an_id_need_the_ca_of_the_hosts(project):
+    project.deployed = {"id": "", "ca": OTHER_CA.certificate}
+    with_id(project, "")
+    assert_refused(project.pgha(CALL, "deploy", "--phases=certificates"), "trusts another CA")
+
+
+def test_the_second_cluster_with_the_same_secrets_is_only_kept_alive(project):
+    project.deployed = WITHOUT_ID
+    for words in (["deploy", "-y"], ["rotate", "passwords", "-y"]):
+        assert_refused(project.pgha(CALL, *words), "Separate two clusters")
+    for words in (["switchover", "-y"], ["deploy", "--phases=certificates"]):
+        assert project.pgha(CALL, *words).code == 0
+    assert not written_ids(project)
+
+
+@pytest.mark.parametrize("stored", [SECRETS.id, ""])
 @pytest.mark.parametrize("setting", ["", "secrets_command = 'cat secrets.yml'"])
-def test_a_new_cluster_does_not_take_the_secrets_of_another_one(project, setting):
-    project.write("group_data/all.py", f"cluster_name = 'wiki'\n{setting}\n")
-    run = project.pyinfra(CALL)
-    assert (run.code, "has the CA of the cluster pgha" in run.stderr) == (0, True)
+def test_empty_hosts_take_used_secrets_only_for_a_restore(project, stored, setting):
+    project.write("group_data/all.py", setting)
     project.use_bare_hosts()
-    assert_refused(project.pyinfra(CALL), "belongs to the cluster pgha")
+    project.deployed = EMPTY
+    with_id(project, stored)
+    assert_refused(project.pyinfra(CALL), "cannot set up a new cluster")
+    assert project.pyinfra(CALL, "-y", "--data=bootstrap=empty").code == 0
+    assert len(written_ids(project)) == 5
 
 
-def test_a_lost_cluster_gets_the_secrets_that_the_command_names(project):
-    project.write("group_data/all.py", "cluster_name = 'wiki'")
+def test_the_secrets_get_no_id_that_the_hosts_lack(project):
     project.use_bare_hosts()
-    run = project.pyinfra(CALL, "--dry", "-y", "--data=secrets_file=secrets.yml")
-    assert (run.code, "has the CA of the cluster pgha" in run.stderr) == (0, True)
+    project.deployed = EMPTY
+    (project.path / "secrets.yml").unlink()
+    assert project.pyinfra(APP + FAILING + CALL).code == 1
+    assert store.read_file(project.path / "secrets.yml").id == "new"
+    assert project.pyinfra(APP + CALL).code == 0
+    assert len(store.read_file(project.path / "secrets.yml").id) == len(OTHER_ID)
 
 
-def test_inventories_in_folders_of_their_own_can_share_a_command(project):
-    text = (project.path / "inventory.py").read_text()
-    (project.path / "inventory.py").unlink()
-    for name in ("production", "staging"):
-        project.write(f"envs/{name}/inventory.py", text)
-    project.write("envs/web/inventory.py", "web = [('web1', {'url': 'postgres://db'})]")
-    project.write("envs/production/report.py", "from inventory import postgres")
-    commands = "secrets_command = 'cat secrets.yml'\nsecrets_store_command = 'tee secrets.yml'"
-    project.write("group_data/all.py", commands)
-    rotate = (CALL, "-c", "envs/production", "rotate", "passwords", "-y")
-    assert_refused(project.pgha(*rotate), "also has the secrets of envs/staging/inventory.py")
-    project.write("envs/staging/inventory.py", text.replace("running as _", "fake as _"))
-    assert_refused(project.pgha(CALL, "-c", "envs/staging", "plan"), "may have the secrets of")
-    project.write("envs/staging/group_data/all.py", "secrets_command = 'cat staging.yml'")
-    assert project.pgha(*rotate).code == 0
-    for groups in ("from hosts import *", "(postgres, etcd) = get_groups()"):
-        project.write("inventory.py", groups)
-        assert_refused(project.pgha(*rotate), "also has the secrets of inventory.py")
-    (project.path / "inventory.py").unlink()
-    project.write("group_data/inventory.py", commands)  # it overrides the all.py of staging
-    assert_refused(project.pgha(*rotate), "envs/staging/inventory.py")
+def test_a_person_adds_the_id_to_a_store_that_pgha_cannot_write(project):
+    project.write("group_data/all.py", "secrets_command = 'cat secrets.yml'")
+    project.deployed = WITHOUT_ID | {"id": OTHER_ID}
+    with_id(project, "")
+    run = project.pgha(CALL, "deploy", "-y")
+    assert (run.code, f"Write `id: {OTHER_ID}`" in run.stderr) == (0, True)
+    with_id(project, "new")  # any other new cluster would take these
+    run = project.pgha(CALL, "deploy", "-y")
+    assert (run.code, f"Write `id: {OTHER_ID}`" in run.stderr) == (1, True)
 
 
-def test_a_neighbor_may_import_its_hosts(environments):
-    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
-    environments.write("inventories/staging.py", "from hosts import (\n    etcd,\n    postgres,\n)")
-    assert_refused(deploy(environments, "production", *ROTATE), "also has the secrets of staging")
-
-
-HOSTS = "_ssh = {}\npostgres = ['db1']\netcd = postgres\n"
-
-
-@pytest.mark.parametrize(
-    ("own", "other", "is_neighbor"),
-    [
-        (f"from other import _ssh\n{HOSTS}", HOSTS, True),
-        (f"from other import _ssh\n{HOSTS}", "from pgha.inventory import terraform", True),
-        (f"from other import _ssh as _login, _sudo  # ours, too\n{HOSTS}", HOSTS, True),
-        (HOSTS, "from sites.hosts import *", True),
-        (HOSTS, "from sites.unused import *", True),
-        (HOSTS, f"# for deploy_cluster\ndef _get_groups(): ...\n{HOSTS}", True),
-        (HOSTS, HOSTS.replace("postgres =", "postgres: list[str] ="), True),
-        (HOSTS, "from own import *", False),
-        (HOSTS, "from sites.script import *", False),
-        (HOSTS, "from sites.apart import *", False),
-        (HOSTS, "from sites.used import *", False),
-        ("from other import _ssh, load", "from pgha.inventory import terraform", False),
-        (HOSTS, "from os.path import *", False),
-        ("from other import *", HOSTS, False),
-        ("from sites.hosts import *", "from sites.hosts import *", False),
-        (HOSTS, "class Ports:\n  postgres: int = 5432\n  etcd: int = 2379", False),
-        ("import other as _other\npostgres = etcd = _other.postgres", HOSTS, False),
-        ("from other import _ssh, etcd, postgres\npostgres = (postgres, {})", HOSTS, False),
-        (f"import other\n{HOSTS}", "def of():\n  postgres = 1\n  etcd = 2", False),
-    ],
-)
-def test_only_a_file_with_other_groups_is_a_neighbor(tmp_path, own, other, is_neighbor):
-    (tmp_path / "sites").mkdir()
-    files = {"own.py": own, "other.py": other, "sites/hosts.py": HOSTS, "secrets.yml": ""}
-    files["sites/script.py"] = "postgres = etcd = inventory.get_group('postgres')"
-    files["sites/apart.py"] = f"{HOSTS}postgres = (postgres, {{'secrets_file': 'other.yml'}})"
-    files["sites/unused.py"] = f"{HOSTS}_staging = {{'secrets_file': 'other.yml'}}"
-    files["sites/used.py"] = f"{files['sites/unused.py']}\npostgres = (postgres, _staging)"
-    for name, text in files.items():
-        (tmp_path / name).write_text(text)
-    source = store.source({}, {}, tmp_path, "own")
-    found = sharing.neighbors(tmp_path / "own.py", source, {"all": {}})
-    assert found == ["other.py"] * is_neighbor
-
-
-def test_the_common_file_of_another_cluster_is_no_copy(environments):
-    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
-    environments.write("inventories/production.py", "from hosts import *")
-    environments.write("group_data/staging.py", "cluster_name = 'staging'")
-    assert_refused(deploy(environments, "staging", *ROTATE), "the secrets of the cluster pgha")
-
-
-def test_a_source_in_the_common_settings_is_shared_too(environments):
-    environments.write("group_data/all.py", "secrets_file = '../old.yml'")
-    assert_refused(deploy(environments, "staging", is_bare=True), "may have the secrets of")
-    assert_refused(deploy(environments, "production", "--data=rotate=all"), "cannot rotate")
-
-
-@pytest.mark.parametrize(
-    ("settings", "file"),
-    [
-        ("group_data/production.py", "secrets.yml"),
-        ("group_data/all.py", "secrets-production.yml"),
-    ],
-)
-def test_a_named_file_is_shared_if_another_inventory_gets_it_too(environments, settings, file):
-    shutil.copy(environments.path / "old.yml", environments.path / "inventories" / file)
-    environments.write(settings, f"secrets_file = {file!r}")
-    assert_refused(deploy(environments, "staging", is_bare=True), "may have the secrets of")
-    for name in ("staging", "production"):
-        assert_refused(deploy(environments, name, *ROTATE), "also has the secrets of")
-
-
-@pytest.mark.parametrize(
-    ("line", "is_shared"),
-    [
-        ("# secrets_file = 'other.yml'", True),
-        ("app = (['app1'], {'secrets_file': 'other.yml'})", True),
-        ("postgres = (postgres, {'secrets_file': 'other.yml'})", False),
-    ],
-)
-def test_only_data_of_the_cluster_gives_a_neighbor_another_file(environments, line, is_shared):
-    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
-    staging = environments.path / "inventories/staging.py"
-    staging.write_text(f"{staging.read_text()}{line}\n")
-    run = deploy(environments, "production", *ROTATE)
-    assert (run.code, "cannot rotate" in run.stderr) == (int(is_shared), is_shared)
-
-
-def test_a_computed_source_is_rotated_if_it_is_known_to_be_apart(environments):
-    def rotate(stage):
-        (environments.path / stage).mkdir(exist_ok=True)
-        shutil.copy(environments.path / "old.yml", environments.path / stage / "secrets.yml")
-        settings = f"_stage = {stage!r}\nsecrets_file = f'../{{_stage}}/secrets.yml'"
-        environments.write("group_data/all.py", settings)
-        return deploy(environments, "production", *ROTATE)
-
-    assert rotate("production").code == 0
-    assert_refused(rotate("prod"), "also has the secrets of staging.py")
-    environments.write("group_data/staging.py", "secrets_file = '../stage/secrets.yml'")
-    assert rotate("prod").code == 0
-
-
-def test_settings_that_a_neighbor_imports_count(environments):
-    environments.write("common.py", "secrets_file = '../old.yml'")
-    for name in ("staging", "production"):
-        environments.write(f"group_data/{name}.py", "from common import *")
-    assert_refused(deploy(environments, "production", *ROTATE), "also has the secrets of staging")
-
-
-def test_a_mistake_in_the_settings_of_a_neighbor_stops_no_deploy(environments):
-    shutil.copy(environments.path / "old.yml", environments.path / "inventories/secrets.yml")
-    environments.write("group_data/staging.py", "secrets_store_command = 'true'")
-    assert deploy(environments, "production", "--dry").code == 0
-
-
-def test_a_file_of_the_project_with_a_similar_name_is_left_alone(tmp_path):
-    (tmp_path / "secrets.yml").touch()
-    (tmp_path / "secrets-production.yml").write_text("stripe: sk_live_X")
-    assert store.source({}, {}, tmp_path, "production").path == tmp_path / "secrets.yml"
-
-
-def test_only_a_copy_of_the_secrets_of_another_cluster_is_rotated(project):
-    (project.path / "shop").mkdir()
-    shutil.copy(project.path / "secrets.yml", project.path / "shop")
-    project.write("group_data/all.py", "cluster_name = 'wiki'\nsecrets_file = 'shop/secrets.yml'")
-    options = ("--dry", "-y", "--data=rotate=all")
-    assert_refused(project.pyinfra(CALL, *options), "also has the secrets of the cluster pgha")
-    project.write("group_data/all.py", "cluster_name = 'wiki'")
-    assert project.pyinfra(CALL, *options).code == 0
-
-
-def test_a_file_that_the_settings_name_is_used(tmp_path):
-    source = store.source({}, {"secrets_file": "secrets.yml"}, tmp_path, "production")
-    assert source.path == tmp_path / "secrets.yml"
-
-
-def test_a_clone_may_take_the_secrets_of_its_original(project):
-    source = {"stanza": "pgha", "address": "10.9.0.1", "host_key": "ssh-ed25519 " + "A" * 68}
-    project.write("group_data/all.py", f"cluster_name = 'copy'\nclone_source = {source}\n")
-    project.use_bare_hosts()
-    run = project.pyinfra(CALL, "--dry", "-y")
-    assert (run.code, "cluster pgha" in run.stderr) == (0, False), run.stderr
+@pytest.mark.parametrize(("on_hosts", "left"), [(SECRETS.id, "new"), (OTHER_ID, SECRETS.id)])
+def test_destroy_frees_only_the_secrets_of_its_cluster(project, on_hosts, left):
+    project.deployed = {"id": on_hosts}
+    run = project.pgha(CALL, "destroy", "--confirm=pgha")
+    assert run.code == 0, run.output
+    assert store.read_file(project.path / "secrets.yml").id == left
 
 
 # --- git --------------------------------------------------------------------------------------
 
 
-def test_a_deploy_asks_git(project):
-    def warns():
-        run = project.pgha(CALL, "deploy", "-y", "--phases=system")
-        assert run.code == 0, run.output
-        return "git does not ignore secrets.yml" in run.stderr
-
-    git(project.path, "init")
-    project.write(".gitignore", "secrets/\n")
-    assert warns()
-    project.write(".gitignore", "*.yml\n")
-    assert not warns()
-    git(project.path, "add", "--force", "secrets.yml")
-    assert warns()
-    project.write(".gitattributes", "secrets.yml filter=git-crypt\n")
-    assert not warns()
+def added_by_git(folder):
+    git(folder, "init")
+    git(folder, "add", ".")
+    return {*git(folder, "ls-files").split()}
 
 
-def test_a_file_that_git_would_commit_is_not_created(project):
-    git(project.path, "init")
+@pytest.mark.parametrize("is_repository", [True, False])
+def test_git_adds_no_private_file(project, is_repository):
+    if is_repository:
+        git(project.path, "init")
+    project.write(".gitignore", "secrets/")
     project.use_bare_hosts()
     (project.path / "secrets.yml").unlink()
-    assert_refused(project.pyinfra(CALL), "Add the line secrets.yml to .gitignore")
-    assert not (project.path / "secrets.yml").exists()
+    for words in (["deploy", "-y"], ["client-certificate", "app"], ["export-monitoring"]):
+        run = project.pgha(CALL, *words)
+        assert run.code == 0, run.output
+    added = added_by_git(project.path)
+    assert "inventory.py" in added
+    assert [name for name in added if "PRIVATE KEY" in (project.path / name).read_text()] == []
+    assert {"app.key", "client.key"} == {path.name for path in project.path.rglob("*.key")}
 
 
-@pytest.mark.parametrize(
-    ("lines", "is_repository", "is_enough"),
-    [
-        ("secrets/", True, False),
-        ("secrets/", False, False),
-        ("secrets.yml\n!*.yml", True, False),
-        ("*.yml", True, True),
-    ],
-)
-def test_pgha_new_asks_git(tmp_path, lines, is_repository, is_enough):
-    if is_repository:
-        git(tmp_path, "init")
-    (tmp_path / ".gitignore").write_text(lines)
-    output = Home(tmp_path).pgha("new", ".", "--database=10.1.0.1").stdout
-    assert ("secrets*.yml" not in output) == is_enough
+def test_git_does_not_add_the_keys_of_a_bucket(tmp_path):
+    (tmp_path / ".gitignore").write_text("secrets.yml\n!*.yml\n")
+    git(tmp_path, "init")
+    Home(tmp_path).pgha("new", ".", "--database=10.1.0.1", "--backup=s3://b-1", "--region=eu-1")
+    assert (tmp_path / "secrets.yml").exists()
+    assert "secrets.yml" not in added_by_git(tmp_path)
+
+
+def test_a_file_that_git_tracks_gets_no_secrets_unless_it_is_encrypted(project):
+    git(project.path, "init")
+    git(project.path, "add", "--force", "secrets.yml")
+    project.write(".gitattributes", "secrets.yml filter=git-crypt\n")
+    rotate = (CALL, "-y", "--data=rotate=all")
+    assert_refused(project.pyinfra(*rotate), "git rm --cached secrets.yml")
+    git(project.path, "config", "filter.git-crypt.clean", "base64")
+    assert project.pyinfra(*rotate).code == 0

@@ -43,6 +43,7 @@ OTHER_CA = new_ca("pgha", 3650, utc_now())
 KEY = ec.generate_private_key(ec.SECP256R1())
 REQUEST = certificate_request(KEY)
 APP_PASSWORD = "applicationPass5"
+SECRETS_ID = "7d1f3c52-90ab-4e6d-8c11-5a2b3c4d5e6f"
 SECRETS = Secrets(
     superuser="superuserPass1",
     replication="replicationPass2",
@@ -54,6 +55,7 @@ SECRETS = Secrets(
     ca_key=CA.key,
     ca_certificate=CA.certificate,
     roles={"app": APP_PASSWORD},
+    id=SECRETS_ID,
     repositories={
         "offsite": {"key": "s3KeyIdentifier9", "key_secret": "s3KeySecret10"},
         "elsewhere": {

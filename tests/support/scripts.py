@@ -102,7 +102,7 @@ def refused(run: Run) -> str:
 def values_in(secrets_file: Path) -> list[str]:
     """Return every secret in a secrets file."""
     values = yaml.safe_load(secrets_file.read_text())
-    del values["generation"]
+    del values["generation"], values["id"]
     repositories = values.pop("repositories", {}).values()
     return [*map(str, values.values()), *(key for keys in repositories for key in keys.values())]
 

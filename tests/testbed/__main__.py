@@ -13,7 +13,7 @@ import sys
 
 from tests.testbed import containers, image
 from tests.testbed.engine import TestbedError, engine_responds, ensure_engine, say
-from tests.testbed.hosts import STATE, SUBNETS, hosts, outsider, selected
+from tests.testbed.hosts import STATE, SUBNETS, hosts, outsider, secrets_file, selected
 from tests.testbed.system import DEFAULT_BASE, choose, record, record_of, system_of
 
 
@@ -29,6 +29,8 @@ def up(testbed: str, nodes: int, base: str | None, is_hardened: bool, with_outsi
     ensure_engine()
     tag = image.ensure_image(system, is_hardened)
     record(testbed, system)
+    if not containers.states(testbed):  # new hosts refuse the secrets of the former ones
+        secrets_file(testbed).unlink(missing_ok=True)
     members = hosts(testbed, nodes)
     if with_outsider or outsider(testbed).container in containers.states(testbed):
         members.append(outsider(testbed))

@@ -5,11 +5,19 @@ from facts.old_host import HostBeforeAdoption
 from facts.patroni import PatroniStatus
 from operations import packages, preflight, run
 from operations.postgresql import unlogged
-from operations.preflight import announcement, bucket, changes, data, environment, other_software
+from operations.preflight import (
+    announcement,
+    bucket,
+    changes,
+    data,
+    environment,
+    other_software,
+    secrets_id,
+)
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.adopt import trial
 from operations.procedures.adopt.steps import Adoption, replaced_files
-from operations.secrets import refuse_exposed, refuse_foreign, secrets_are_new, secrets_to_deploy
+from operations.secrets import secrets_are_new, secrets_to_deploy
 from operations.util import files
 from operations.util.errors import readable, report_errors
 from operations.util.reading import read, read_together
@@ -50,8 +58,7 @@ def check() -> tuple[Node, Secrets, Adoption]:
             f"{node.name} belongs to a cluster that pgha has deployed",
             f"Use {command('deploy')}, in the folder with its secrets file.",
         )
-    refuse_foreign(is_new=not primary)
-    refuse_exposed()
+    secrets_id.refuse(node)
     if primary:
         is_complete = not any("not-adopted" in each["flags"] for each in hosts.values())
         adoption = Adoption(_recorded_role(node, old), old, True, is_complete)

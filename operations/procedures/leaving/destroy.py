@@ -6,6 +6,7 @@ from pyinfra.api import StringCommand
 from facts.lock import FILE as LOCK
 from operations import Commands, operation, preflight, run
 from operations.pgbackrest import claim, last_backup, place, repositories
+from operations.preflight import secrets_id
 from operations.preflight.confirm import require_confirmation
 from operations.procedures.leaving import backups, services, software, traces, uninstall
 from operations.procedures.leaving.traces import PARTS
@@ -76,6 +77,8 @@ def clear(node: Node) -> None:
         backups.delete(node)
     elif node.uses_pgbackrest:
         backups.set_aside(node)
+    if run.first_of(node.cluster.hosts):
+        secrets_id.release()
     run.barrier("clear the hosts")
     if node.name in _data():
         uninstall.remove(node)

@@ -8,6 +8,7 @@ from pyinfra.api import FunctionCommand, StringCommand
 from facts.membership import LEAVING
 from operations import Commands, operation, own_steps, packages, preflight, run
 from operations.postgresql import unlogged
+from operations.preflight import secrets_id
 from operations.procedures import switchover
 from operations.procedures.leaving import connections, members, planning, services, uninstall
 from operations.procedures.leaving.planning import Departure, Plan
@@ -32,6 +33,7 @@ def check() -> tuple[Node, Secrets, Plan]:
     """Return this host, the secrets and the plan, or refuse a removal that could do harm."""
     secrets = require_secrets("the hosts that stay need their passwords")
     node = preflight.enter(leaving=connections.leaving())
+    secrets_id.refuse(node)
     plan = planning.make(node)
     departure = plan.departure(node.name)
     if departure and uninstall.is_installed(node):

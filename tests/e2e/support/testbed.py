@@ -212,6 +212,7 @@ def secrets() -> dict[str, str]:
     values = yaml.safe_load(secrets_file(NAME).read_text())
     roles: dict[str, str] = values.pop("roles")
     del values["generation"]
+    values.pop("id", None)
     return {**values, **roles}
 
 

@@ -111,12 +111,13 @@ def test_refuses_a_command_that_hangs() -> None:
 
 
 def test_no_secret_is_written_where_permissions_have_no_effect(tmp_path: Path) -> None:
-    def open_for_all(path: Path, *_: int) -> int:
-        descriptor = os_open(path, os.O_CREAT | os.O_WRONLY)
-        path.chmod(0o777)
+    def open_for_all(path: Path | str, *arguments: int) -> int:
+        descriptor = os_open(path, *arguments)
+        if Path(path).parent == tmp_path:
+            os.fchmod(descriptor, 0o777)
         return descriptor
 
     os_open = os.open
     with patch("os.open", open_for_all), pytest.raises(ClusterError, match="Windows drive in WSL"):
         store.create(SECRETS, tmp_path / "secrets.yml")
-    assert [*tmp_path.iterdir()] == []
+    assert [path.name for path in tmp_path.iterdir()] == [".gitignore"]

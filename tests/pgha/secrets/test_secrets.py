@@ -118,11 +118,12 @@ def test_create_never_replaces_a_file(tmp_path: Path) -> None:
     with pytest.raises(ClusterError, match="was created while this run"):
         create(generate(CA, ["app"]), path)
     assert read_file(path) == secrets
-    assert [file.name for file in path.parent.iterdir()] == [path.name]
+    assert {file.name for file in path.parent.iterdir()} == {".gitignore", path.name}
 
 
 def test_accepts_valid_secrets() -> None:
-    assert vars(validate(VALID)) == VALID | {"roles": {}, "repositories": {}, "generation": 1}
+    defaults = {"roles": {}, "repositories": {}, "generation": 1, "id": ""}
+    assert vars(validate(VALID)) == VALID | defaults
 
 
 @pytest.mark.parametrize("generation", [0, "2", True, None])
@@ -285,7 +286,7 @@ def test_replace_keeps_links_and_refuses_changed_files(tmp_path: Path) -> None:
     with pytest.raises(ClusterError, match="was changed while this ran"):
         replace(SECRETS, rotate(new, ["app"]), path)
     assert read_file(path) == new
-    assert sorted(file.name for file in tmp_path.iterdir()) == ["link", "secrets.yml"]
+    assert {file.name for file in tmp_path.iterdir()} == {".gitignore", "link", "secrets.yml"}
 
 
 # --- output ------------------------------------------------------------------------------------

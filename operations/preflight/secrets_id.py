@@ -1,0 +1,138 @@
+"""Use only the secrets that belong to the hosts, and give both the same ID."""
+
+from contextlib import suppress
+from uuid import uuid4
+
+from pyinfra import host, state
+from pyinfra.api import FunctionCommand
+from pyinfra.api.exceptions import DeployError
+
+from facts.secrets import DeployedSecrets
+from operations import Commands, operation, run
+from operations.preflight import changes
+from operations.secrets import (
+    load_secrets,
+    require_private,
+    save_id,
+    secrets_are_new,
+    secrets_source,
+)
+from operations.util import files
+from operations.util.errors import report_errors
+from operations.util.files import Directory, File
+from operations.util.reading import on_each, read_if_up
+from operations.util.run_state import once
+from operations.util.screen import tell
+from pgha.cluster import Node
+from pgha.errors import ClusterError
+from pgha.secrets import NEW, identity
+from pgha.secrets.identity import HostSecrets
+from pgha.tasks import NO_PRIMARY, RENEWAL
+from pgha.tls import DIRECTORY
+
+
+@report_errors()
+def refuse(node: Node) -> None:
+    """Raise ClusterError unless this run may use its secrets on these hosts."""
+    task = run.task()
+    if task.runs_in & NO_PRIMARY and task.locks and not task.writes_settings:
+        return  # a failover must not depend on the ID
+    secrets, source = load_secrets(), secrets_source().name
+    try:
+        identity.refuse_foreign(secrets, source, _hosts())
+    except ClusterError as error:
+        changes.require_cluster(node, error.hosts[0])  # another name says more than another ID
+        raise
+    if task.writes_settings and not run.options().bootstrap:
+        identity.refuse_used(secrets, source, _hosts())
+    if task.writes_settings and task is not RENEWAL:
+        identity.refuse_shared(secrets, source, _hosts())
+
+
+@operation("Compare the ID of the secrets")
+def compare(node: Node) -> None:
+    """Like `refuse`, for a task that reads the hosts only when it executes."""
+    if state.is_executing:
+        refuse(node)
+    host.noop("the secrets belong to this host")
+
+
+@once
+def _hosts() -> identity.Hosts:
+    """Read the hosts of this run. Before a change, read the others too if these have no ID."""
+    active = run.active_hosts()
+    hosts = _read(active)
+    if run.task().writes_settings and not identity.id_on(hosts):
+        hosts |= _read([each.name for each in run.cluster().hosts if each.name not in active])
+    return hosts
+
+
+def _read(names: list[str]) -> dict[str, HostSecrets]:
+    results = on_each(names, lambda name: read_if_up(DeployedSecrets, name))
+    hosts = {name: each for name, each in results.items() if isinstance(each, HostSecrets)}
+    unread = [name for name in names if name not in hosts and name in run.active_hosts()]
+    if unread and run.task().writes_settings and not run.task().is_partial:
+        problem = f"could not read {identity.FILE} on {unread[0]}"
+        raise ClusterError(problem, "Connect with ssh.", hosts=unread)
+    return hosts
+
+
+@once
+def _id() -> str:
+    return identity.id_of(load_secrets()) or identity.id_on(_hosts()) or str(uuid4())
+
+
+@report_errors()
+def deploy(node: Node) -> None:
+    """Write the ID to all hosts of this run, and then to the secrets."""
+    write_to_host()
+    if identity.id_of(load_secrets()) or not run.first_of(node.cluster.hosts):
+        return
+    source = secrets_source()
+    if source.is_writable:
+        require_private(source)
+        write_to_secrets()
+    else:
+        ask_to_write()
+
+
+@operation("Write the ID of the secrets")
+def write_to_host() -> Commands:
+    """Write the ID to this host."""
+    desired: list[File | Directory] = [Directory(DIRECTORY), File(identity.FILE, f"{_id()}\n")]
+    yield from files.update(desired, "this host has it")
+
+
+@operation("Add the ID to the secrets")
+def write_to_secrets() -> Commands:
+    """Write the ID to the secrets; `--dry` leaves them unchanged."""
+    yield FunctionCommand(save_id, (_id(),), {})
+
+
+@operation("Check the ID in the secrets")
+def ask_to_write() -> None:
+    """Say what to add to secrets that this run cannot change."""
+    if state.is_executing:
+        problem = f"{secrets_source().name} does not have the ID of this cluster"
+        hint = f"Write `id: {_id()}` where secrets_command reads the secrets"
+        # Any other new cluster would take these secrets, too.
+        if load_secrets().id == NEW:
+            raise ClusterError(problem, f"{hint}, and run this again.")
+        tell(f"Warning: {problem}. {hint}.")
+    host.noop("this run cannot change the secrets")
+
+
+def release() -> None:
+    """Let a new cluster take the secrets of this one, which is being destroyed."""
+    # Secrets that cannot be read do not prevent that.
+    with suppress(ClusterError, DeployError):
+        can_change = secrets_source().is_writable and not secrets_are_new()
+        if can_change and identity.belong_together(load_secrets(), _hosts()):
+            require_private(secrets_source())
+            remove_from_secrets()
+
+
+@operation("Remove the ID from the secrets")
+def remove_from_secrets() -> Commands:
+    """Mark the secrets as new; `--dry` leaves them unchanged."""
+    yield FunctionCommand(save_id, (NEW,), {})
