@@ -1,7 +1,6 @@
 """The rules of pg_hba.conf: who can log in to PostgreSQL, from where and how."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from ipaddress import IPv4Network
 
 from pgha.cluster import Cluster
 from pgha.hosts import Host, cidrs
@@ -11,8 +10,11 @@ from pgha.tls import ServiceIdentity
 IDENT_MAP, LOCAL_MAP = "pgha", "pgha-local"
 # Ends the lines from which a deploy must not conclude that a host belongs to this cluster.
 OTHER_SITE = " # other site"
-LOOPBACK = "127.0.0.1/32"
+LOOPBACK, ANYWHERE = "127.0.0.1/32", "0.0.0.0/0"
 SYSTEM_ROLES = "postgres,replicator,rewind_user,pgbouncer,monitoring"
+# Patroni parses the lines in its main loop, and takes longer for many short ones than for a list.
+# PostgreSQL limits only the length of each name, but a person has to read the line, too.
+ROLES_PER_LINE = 10
 
 
 def pg_hba(cluster: Cluster) -> tuple[str, ...]:
@@ -56,13 +58,19 @@ def pg_hba(cluster: Cluster) -> tuple[str, ...]:
             # Otherwise, a rule for a network with this host would admit all clients of HAProxy.
             f"hostssl all all {network} reject",
         ]
-    direct = {
-        network: [rule for rule in rules if IPv4Network(network) in rule.networks]
-        for network in cluster.direct_client_networks
-    }
+    return (*lines, *dict.fromkeys(client_lines(cluster, _direct_rules(cluster))))
+
+
+def _direct_rules(cluster: Cluster) -> dict[str, list[AccessRule]]:
+    """Return the rules for each network whose clients bypass HAProxy."""
+    rules = cluster.postgresql.access_rules
+    direct: dict[str, list[AccessRule]] = {each: [] for each in cluster.direct_client_networks}
+    for rule in rules:
+        for network in rule.networks:
+            direct[str(network)].append(rule)
     # For postgres_fdw and dblink. These roles can log in over the local socket, too.
     direct.setdefault(LOOPBACK, [*rules])
-    return (*lines, *dict.fromkeys(client_lines(cluster, direct)))
+    return direct
 
 
 def _note(cluster: Cluster, host: Host) -> str:
@@ -75,16 +83,22 @@ def client_lines(cluster: Cluster, networks: Mapping[str, Sequence[AccessRule]])
     PostgreSQL uses the first line that matches. A role with rules of its own is not part of "all",
     and not of the rules for its groups. Members of a group are not part of "all" either. Networks
     can contain each other, so a role is rejected only after its rules for all of them.
+
+    With several networks, roles are rejected from anywhere, since a reject for each network would
+    grow with roles times networks. So no line that admits a client may follow these lines.
     """
-    yield from (f"hostssl all {SYSTEM_ROLES} {network} reject" for network in networks)
+    source = next(iter(networks)) if len(networks) == 1 else ANYWHERE
+    yield f"hostssl all {SYSTEM_ROLES} {source} reject"
     named = {rule.role: _grantee(cluster, rule) for rule in cluster.postgresql.access_rules}
     named.pop(ALL, None)
     groups = {name for name, grantee in named.items() if grantee != name}
     for names in (named.keys() - groups, groups, {ALL}):
         for network, rules in networks.items():
             yield from (rule_line(cluster, network, rule) for rule in rules if rule.role in names)
-        for network in networks:
-            yield from (f"hostssl all {named[n]} {network} reject" for n in named if n in names)
+        rejected = [grantee for name, grantee in named.items() if name in names]
+        for start in range(0, len(rejected), ROLES_PER_LINE):
+            roles = ",".join(rejected[start : start + ROLES_PER_LINE])
+            yield f"hostssl all {roles} {source} reject"
 
 
 def _grantee(cluster: Cluster, rule: AccessRule) -> str:

@@ -82,7 +82,7 @@ def check(
             ("role", rule.role, roles),
             ("database", rule.database, databases),
         ):
-            if name not in (ALL, *names):
+            if name != ALL and name not in names:
                 raise ClusterError(
                     f"postgresql_access_rules names the {kind} {name}, which does not exist",
                     f"Add it to postgresql_{kind}s.",

@@ -131,7 +131,7 @@ def test_clients_may_bypass_haproxy_if_a_setting_allows_it(cluster: Cluster) -> 
     direct = cluster_with(postgresql_access_rules=[{}, {"networks": ["10.1.0.0/16"]}])
     assert _rules(direct, "node1")[5432] - _rules(cluster, "node1")[5432] == {"10.1.0.0/16"}
     assert tuple(line for line in pg_hba(direct) if line not in pg_hba(cluster)) == (
-        "hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring 10.1.0.0/16 reject",
+        "hostssl all postgres,replicator,rewind_user,pgbouncer,monitoring 0.0.0.0/0 reject",
         "hostssl all all 10.1.0.0/16 scram-sha-256",
     )
 

@@ -19,10 +19,10 @@ def warnings(*rules):
 def test_generated_rules_give_the_lines_that_the_manual_describes():
     for seed in SEEDS:
         cluster = model.cluster_of(model.generated_rules(seed))
-        lines = pg_hba(cluster)
+        hba = logins.HbaFile(pg_hba(cluster))
         for (role, database, source), methods in model.expected_methods(cluster).items():
             login = logins.Login(role, database, model.GROUPS.get(role, ()))
-            method = logins.first_line(lines, login, source).method.removesuffix("-sha-256")
+            method = hba.first_line(login, source).method.removesuffix("-sha-256")
             assert [method] == (methods or ["reject"]), (seed, login, source)
 
 
@@ -50,6 +50,13 @@ def test_a_rule_after_a_wider_one_is_reported_with_the_line_that_wins():
         " scram-sha-256` comes first"
     )
     assert warnings(strict, {}) == []
+
+
+def test_a_rule_is_reported_if_smaller_networks_cover_all_of_its_own():
+    wide = {"networks": ["10.1.2.0/23"], "method": "cert"}
+    assert warnings(wide, {"networks": ["10.1.2.0/24", "10.1.3.0/25"]}) == []
+    (warning,) = warnings(wide, {"networks": ["10.1.2.0/24", "10.1.3.0/24"]})
+    assert "since `hostssl all all 10.1.2.0/24 scram-sha-256` comes first" in warning
 
 
 def test_a_rule_for_an_absent_role_is_reported():

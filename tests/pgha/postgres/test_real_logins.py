@@ -39,6 +39,11 @@ RULES = {
         {"role": "bob", "networks": ["10.1.0.0/16"], "method": "ldap"},
         {"networks": ["10.1.2.0/24"]},
     ],
+    "lists_of_rejected_roles": [
+        {"networks": ["10.0.0.0/12"]},
+        {},
+        *({"role": name, "database": "hr", "networks": ["10.1.2.0/24"]} for name in model.ROLES),
+    ],
     **{f"seed_{n}": model.generated_rules(n) for n in range(int(os.environ.get("PGHA_ROUNDS", 2)))},
 }
 
