@@ -5,6 +5,7 @@ and the health checks are derived from them.
 """
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from pgha.hosts import DELAYED, REPORTS, FirewallRule, Host, cidrs, unique
@@ -244,7 +245,7 @@ class Cluster(Settings):
         """Return the URL of each database host's Patroni, by name."""
         return {host.name: self.rest_url(host) for host in self.postgres_members}
 
-    @property
+    @cached_property
     def direct_client_networks(self) -> tuple[str, ...]:
         """Return the networks whose clients may bypass HAProxy."""
         networks = {network for rule in self.postgresql.access_rules for network in rule.networks}
