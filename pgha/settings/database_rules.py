@@ -34,10 +34,11 @@ def check(roles: Mapping[str, Role], databases: Mapping[str, Database], durabili
             f"{' and '.join(with_cron)} have the extension pg_cron",
             "Keep it in one database. Its jobs can run in others, see cron.schedule_in_database.",
         )
-    for kind, items in (("roles", present(roles)), ("databases", present(databases))):
+    present_roles = present(roles)
+    for kind, items in (("roles", present_roles), ("databases", present(databases))):
         for name, item in items.items():
-            _check_item(f"postgresql_{kind}.{name}", item, present(roles), durability)
-    _refuse_circles(present(roles))
+            _check_item(f"postgresql_{kind}.{name}", item, present_roles, durability)
+    _refuse_circles(present_roles)
     _require_first(roles, databases)
 
 
