@@ -12,6 +12,8 @@ from pgha.cluster import Node
 from pgha.hosts import FirewallRule
 
 PROGRAM, COMMENT = "/usr/sbin/ufw", "pgha"
+# Linux limits the argument of `sh -c` to 128 KiB, which about 1,700 rules would fill.
+RULES_PER_COMMAND = 100
 
 
 def open_ports(node: Node, rules: Sequence[FirewallRule]) -> Commands:
@@ -35,5 +37,5 @@ def open_ports(node: Node, rules: Sequence[FirewallRule]) -> Commands:
     ]
     own = [rule for rule, comment in present.items() if comment == COMMENT]
     commands += [f"ufw delete {rule}" for rule in own if rule not in wanted]
-    if commands:
-        yield StringCommand(" && ".join(commands))
+    for start in range(0, len(commands), RULES_PER_COMMAND):
+        yield StringCommand(" && ".join(commands[start : start + RULES_PER_COMMAND]))
