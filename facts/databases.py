@@ -1,7 +1,7 @@
 """What exists in PostgreSQL: roles, databases, schemas, privileges and replication slots."""
 
 import json
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import TypedDict
 
 from pyinfra.api import QuoteString, StringCommand
@@ -10,6 +10,7 @@ from typing_extensions import override
 from facts import Fact
 from facts.each_database import reading_psql
 from facts.postgresql import Query
+from pgha.databases.deleted_roles import IS_SESSION, Access
 from pgha.databases.privileges import Grant
 from pgha.databases.server_state import ServerState
 from pgha.postgres import session
@@ -29,6 +30,7 @@ SELECT json_build_object(
     'available', (SELECT json_agg(name) FROM pg_available_extensions),
     'roles', (SELECT json_object_agg(rolname, json_build_object(
         'login', rolcanlogin,
+        'superuser', rolsuper,
         'replication', rolreplication,
         'createdb', rolcreatedb,
         'bypassrls', rolbypassrls,
@@ -156,6 +158,35 @@ class ServerObjects(Fact[ServerState | None]):
         server["filled"] = [tuple(place) for place in server["filled"]]
         state: ServerState = server
         return state
+
+
+class RoleAccess(Query[Access | None]):
+    """Return what some roles have on this member."""
+
+    query = f"""
+WITH named AS (SELECT * FROM pg_roles WHERE rolname = ANY (string_to_array(:'roles', ',')))
+SELECT json_build_object(
+    'in_recovery', pg_is_in_recovery(),
+    'logins', ARRAY(SELECT rolname FROM named WHERE rolcanlogin ORDER BY 1),
+    'connected', ARRAY(SELECT DISTINCT rolname FROM named JOIN pg_stat_activity ON usesysid = oid
+                       WHERE {IS_SESSION} ORDER BY 1),
+    'databases', (SELECT coalesce(json_object_agg(datname, rolname), '{{}}')
+                  FROM pg_database JOIN named ON named.oid = datdba),
+    'memberships', ARRAY(
+        SELECT json_build_object(
+            'group', pg_get_userbyid(roleid),
+            'member', pg_get_userbyid(member),
+            'grantor', CASE WHEN fields ? 'set_option' THEN pg_get_userbyid(grantor) END,
+            'options', ARRAY(SELECT split_part(key, '_', 1) FROM jsonb_each(fields)
+                             WHERE value = 'true'))
+        FROM pg_auth_members m, to_jsonb(m) fields
+        WHERE roleid IN (SELECT roleid FROM pg_auth_members JOIN named ON named.oid = member)
+        ORDER BY roleid, member, grantor))
+"""  # noqa: S608
+
+    @override
+    def command(self, psql: str, port: int, roles: Sequence[str] = ()) -> StringCommand:
+        return self.psql(psql, port, roles=",".join(roles))
 
 
 class StatementError(Fact[Cause]):

@@ -14,6 +14,7 @@ class RoleState(TypedDict):
     """
 
     login: bool
+    superuser: bool
     replication: bool
     createdb: bool
     bypassrls: bool

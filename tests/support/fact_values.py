@@ -292,6 +292,7 @@ def server_objects(short: str, _: Query) -> ServerState:
         stored = verifier(APP_PASSWORD)
         state["roles"]["app"] = RoleState(
             login=True,
+            superuser=False,
             replication=False,
             createdb=False,
             bypassrls=False,

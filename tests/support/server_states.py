@@ -20,6 +20,7 @@ def role(**values: Any) -> RoleState:
     """Return a role without a password."""
     defaults = RoleState(
         login=True,
+        superuser=False,
         replication=False,
         createdb=False,
         bypassrls=False,
