@@ -8,6 +8,7 @@ from operations import Commands, operation, run
 from operations.util import files
 from operations.util.files import File
 from pgha.cluster import Node
+from pgha.databases import deleted_roles
 from pgha.deploy import record
 from pgha.deploy.record import Record
 from pgha.secrets import Secrets
@@ -34,6 +35,17 @@ deploy = save_settings  # the name in scripts that users have copied
 
 
 @operation(NAME)
+def save_new_roles(node: Node) -> Commands:
+    """Record roles before they are created, in case they leave the settings after a failed run."""
+    old = applied.get(node.name, Record())
+    if not old.settings:
+        host.noop("there is no record yet")
+        return
+    roles = deleted_roles.known([old.settings, record.settings(node.cluster)])
+    yield from _write(replace(old, settings={**old.settings, deleted_roles.FORMER: roles}))
+
+
+@operation(NAME)
 def save_objects(node: Node) -> Commands:
     """Record the roles and databases as soon as they exist, in case this run does not end.
 
@@ -56,6 +68,8 @@ def save(new: Record) -> Commands:
 
 def _write(new: Record) -> Commands:
     old = applied.get(new.name)
+    earlier = [each.settings for each in (old, *applied.values()) if each]
+    new = replace(new, settings=deleted_roles.remembered(new.settings, earlier))
     if old == new:
         host.noop("nothing has changed")
         return

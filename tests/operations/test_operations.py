@@ -59,6 +59,7 @@ WITHOUT_CASES = {
     "monitoring.export.export_configuration",
     "checks.read_in_advance",
     "record.save",
+    "record.save_new_roles",
     "record.save_objects",
     "run.barrier",
     "packaged.wait_for_all",  # tests/pyinfra_pgha/test_project.py
