@@ -3,8 +3,9 @@
     pyinfra inventory.py day2/drift.py -y
     pyinfra inventory.py day2/drift.py -y --data verify_format=json
 
-Prints what the next deploy would change, and the parameters that ALTER SYSTEM has set, which no
-deploy changes. Exit status: 0 if nothing differs, 3 if something does, 1 after an error.
+Prints what the next deploy would change, and what no deploy changes: the parameters that ALTER
+SYSTEM has set, and the roles outside the settings that can log in or are superusers.
+Exit status: 0 if nothing differs, 3 if something does, 1 after an error.
 """
 
 from pyinfra import host

@@ -14,9 +14,11 @@ from facts.postgresql import FileParameters
 from operations import preview, record, run
 from operations.internals import steps
 from operations.patroni import failover_slots
+from operations.postgresql import databases
 from operations.preflight import changes
 from operations.util.reading import read
 from pgha.cluster import Cluster, Node
+from pgha.databases.excess import Excess
 from pgha.postgres import member_config
 from pgha.text import listed
 
@@ -35,6 +37,7 @@ Parameters = Mapping[str, tuple[str, str] | None]
 _differences: dict[str, list[str]] = {}
 """By host name: the operations that would change it, and what they would not."""
 _parameters: dict[str, Parameters] = {}
+_excess: list[Excess] = []
 
 
 def collect(node: Node | None) -> None:
@@ -49,6 +52,11 @@ def collect(node: Node | None) -> None:
         if node.host.is_dedicated:  # its sizes follow its own hardware
             node = changes.add_hardware(node, record.applied[node.name])
         _parameters[node.name] = comparable(node, parameters)
+    if node and node.is_postgres and not node.host.is_dedicated:
+        # All members have the same roles, so only the first one lists them.
+        excess = [each for each in databases.excess_access(node) if each not in _excess]
+        _excess.extend(excess)
+        differences += [each.text for each in excess]
     _differences[host.name] = [*dict.fromkeys(differences)]
     if _differences.keys() >= {each.name for each in inventory.get_active_hosts()}:
         for member in _parameters:
@@ -88,7 +96,9 @@ def _print(cluster: Cluster) -> None:
     if hosts:
         run.exit_with(DRIFT_STATUS)
     if cluster.verify.format == "json":
-        run.report(json.dumps({"cluster": cluster.general.name, "drift": hosts}, indent=2))
+        access = [each._asdict() for each in _excess]
+        document = {"cluster": cluster.general.name, "drift": hosts, "access": access}
+        run.report(json.dumps(document, indent=2))
         return
     width = max(map(len, hosts), default=0)
     lines = [

@@ -13,7 +13,7 @@ from operations.util.run_state import per_run
 from operations.util.screen import say
 from pgha import databases
 from pgha.cluster import Node
-from pgha.databases import existing_objects, installed_extensions, slots
+from pgha.databases import deleted_roles, excess, existing_objects, installed_extensions, slots
 from pgha.databases.server_state import ServerState
 from pgha.deploy.record import Record
 from pgha.errors import ClusterError
@@ -57,6 +57,7 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
         host.noop("replicated from the primary")
         return
     _require_droppable(wanted, state)
+    applied = _with_deleted(applied, state)
     if pyinfra_state.is_executing:  # otherwise, their packages are not installed yet
         installed_extensions.require_packages(wanted, state)
     passwords = {name: secrets.role(name) for name in node.cluster.password_roles}
@@ -122,10 +123,19 @@ def refuse_unsafe(node: Node, secrets: Secrets) -> None:
     _require_no_cron(cron, state)
     if not state["in_recovery"]:
         _require_droppable(wanted, state)
+        applied = _with_deleted(applied, state)
         existing_objects.check(wanted, applied, state, secrets.roles)
         if node.cluster.postgresql.packages == _applied_packages(node):
             installed_extensions.require_packages(wanted, state, coming=extensions.KNOWN)
         _require_valid(node, databases.reversible_changes(wanted, applied, state))
+
+
+def excess_access(node: Node) -> list[excess.Excess]:
+    """Return the access on this member that the settings do not give."""
+    wanted = _wanted(node)
+    schemas = databases.schemas_to_read(wanted, _applied(node))
+    state = read(ServerObjects, **node.server, schemas=schemas)  # `apply` has just read it
+    return [*excess.find(wanted, state)] if state else []
 
 
 def _wanted(node: Node) -> Objects:
@@ -140,6 +150,14 @@ def _read(node: Node, wanted: Objects, applied: Objects) -> ServerState | None:
 
 def _applied(node: Node) -> Objects:
     return databases.parse(_applied_settings(node))
+
+
+def _with_deleted(applied: Objects, state: ServerState) -> Objects:
+    """Add the last entries of the roles that deploys have locked out, which may be added again."""
+    known = deleted_roles.known(each.settings for each in record.applied.values())
+    locked = {n: known[n] for n, role in state["roles"].items() if n in known and not role["login"]}
+    roles = databases.parse({deleted_roles.ROLES: locked}).roles
+    return applied._replace(roles={**roles, **applied.roles})
 
 
 def _applied_packages(node: Node) -> tuple[str, ...]:

@@ -17,12 +17,10 @@ from pgha.settings.types import (
     RoleName,
 )
 
+OWN_ROLES = frozenset({"postgres", "replicator", "rewind_user", "pgbouncer", "monitoring"})
 # `--data secret=` finds a password by the name of its role or secret, so no role can have the name
 # of a secret. In pg_hba.conf, "all" and "replication" are keywords.
-RESERVED_ROLES = frozenset(
-    {"postgres", "replicator", "rewind_user", "pgbouncer", "monitoring"}
-    | {"public", "none", "all", *NAMES}
-)
+RESERVED_ROLES = OWN_ROLES | {"public", "none", "all", *NAMES}
 RESERVED_DATABASES = frozenset(
     {"all", "replication", "samegroup", "samerole", "sameuser"}  # keywords in pg_hba.conf
     | {"postgres", "template0", "template1"}

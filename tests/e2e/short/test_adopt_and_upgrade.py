@@ -64,4 +64,6 @@ def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
     for node in bed.NODES:
         assert bed.sql(node, "SHOW server_version_num").startswith(str(version))
         assert_nothing_is_lost(node, pooled)
+    assert "role shop can log in" in pgha("drift", folder=folder, status=3)
+    bed.sql(bed.primary(), "ALTER ROLE shop NOLOGIN")
     assert "matches its settings" in pgha("drift", folder=folder)
