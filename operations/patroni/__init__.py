@@ -14,7 +14,7 @@ from operations.patroni import (
     site,
     zone,
 )
-from operations.postgresql import databases
+from operations.postgresql import databases, deleted_roles
 from operations.util import selinux
 from pgha.cluster import Node
 from pgha.secrets import Secrets
@@ -29,6 +29,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     # Replicas may be down for lack of a privilege. A new cluster has its roles only later.
     limits.exempt_roles(node=node)
     postgresql.set_system_passwords(node=node, secrets=secrets)
+    # Before pg_hba.conf changes: without its own rules, a role falls under those for all roles.
+    deleted_roles.revoke(node=node)
     if node.cluster.other:
         site.install(node=node, secrets=secrets)
     early_failover.install(node=node, secrets=secrets)
@@ -47,12 +49,17 @@ def deploy(node: Node, secrets: Secrets) -> None:
     site.start(node=node, secrets=secrets)
     limits.exempt_roles(node=node)
     members.restore_access_rules(node=node)
+    deleted_roles.revoke(node=node)  # again: there may have been no primary
+    deleted_roles.end_sessions(node=node)
+    if is_first:
+        deleted_roles.disconnect_clients(node=node)
     findings.install(node=node)  # a switchover runs its readiness test
     findings.start(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)
     if is_first and node.cluster.preferred_members:
         zone.move_primary(node=node)
+    record.save_new_roles(node=node)
     databases.apply(node=node, secrets=secrets)
     if is_first:
         pools.renew(node=node)

@@ -18,7 +18,7 @@ from facts.postgresql import ProcessedBytes, StoredVerifiers
 from facts.readiness import AccessRules
 from operations import Commands, operation, packages
 from operations.patroni import early_failover, site, wal_directory
-from operations.postgresql import SYSTEM_ROLES
+from operations.postgresql import SYSTEM_ROLES, deleted_roles
 from operations.util import files
 from operations.util.files import Directory, File
 from operations.util.reading import read
@@ -102,7 +102,7 @@ def configure(node: Node, secrets: Secrets) -> Commands:
 def restore_access_rules(node: Node) -> Commands:
     """Let Patroni write the file again after a manual change."""
     rules = read(AccessRules, data_dir=node.cluster.postgresql.data_dir)
-    if rules is None or rules == [*pg_hba(node.cluster)]:
+    if rules is None or rules == _access_rules(node):
         host.noop("it has the rules of the settings")
     else:
         yield StringCommand(f"systemctl reload {UNIT}")
@@ -227,7 +227,7 @@ def _patroni_config(node: Node, secrets: Secrets, has_service: bool) -> File:
         socket_dir=SOCKET_DIR,
         create_replica=CREATE_REPLICA,
         programs={"pg_rewind": PG_REWIND, **wal_directory.wrappers(cluster)},
-        pg_hba=pg_hba(cluster),
+        pg_hba=_access_rules(node),
         pg_ident=pg_ident(cluster),
         has_watchdog=node.needs_watchdog,
         watchdog_margin=WATCHDOG_MARGIN,
@@ -235,6 +235,10 @@ def _patroni_config(node: Node, secrets: Secrets, has_service: bool) -> File:
     )
     check = VALIDATE if supports["quorum_validation"] else VALIDATE_EXCEPT_QUORUM
     return File(node.platform.patroni_config, content, "postgres", "postgres", "600", check)
+
+
+def _access_rules(node: Node) -> list[str]:
+    return [*deleted_roles.rejections(node), *pg_hba(node.cluster)]
 
 
 def _hba_file(cluster: Cluster) -> str:

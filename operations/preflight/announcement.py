@@ -1,7 +1,7 @@
 """Print what a deploy will change, and what that costs, before it starts."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Mapping
 from dataclasses import replace
 
 from pyinfra.api.exceptions import ConnectError
@@ -14,7 +14,7 @@ from operations.etcd import peers
 from operations.packages import side_effects
 from operations.patroni.dynamic_config import due_restarts
 from operations.pgbackrest import restore_test
-from operations.postgresql import unlogged
+from operations.postgresql import deleted_roles, unlogged
 from operations.preflight import backup
 from operations.preflight.entrance import survey
 from operations.preflight.releases import platform_of
@@ -34,7 +34,7 @@ from pgha.settings import backup_gaps
 from pgha.settings.parameters import ON, for_log_files
 from pgha.settings.types import Effect
 from pgha.systems import versions
-from pgha.tasks import command
+from pgha.tasks import RENEWAL, command
 from pgha.text import listed, printable, some
 
 LOCKS_OUT = "locks out these clients of HAProxy, which only rules with networks have admitted"
@@ -71,6 +71,8 @@ def announce(node: Node) -> None:
     secrets = [load_secrets(), *secrets_to_deploy()]
     running = replace(_read_running(node), pool_limit=_read_pool_limit(node))
     groups = plan(node.cluster, records, running, later, secrets) | host_changes(node.cluster)
+    if run.task() is not RENEWAL:
+        groups |= deleted_roles.plan(node)
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
     if run.includes_phase("etcd") and (names := peers.decide(node).restarting):
@@ -136,7 +138,7 @@ def _unused_log_files(node: Node, running: Running) -> list[str]:
     ]
 
 
-def _ask(groups: Iterable[str], roles: list[str]) -> None:
+def _ask(groups: Mapping[str, list[str]], roles: list[str]) -> None:
     """Let the user of `pgha` confirm what ends sessions or deletes data.
 
     + roles: those whose passwords change
@@ -155,6 +157,11 @@ def _ask(groups: Iterable[str], roles: list[str]) -> None:
             confirm("This deploy deletes data, or replaces it")
         elif ends_sessions(groups):
             confirm("Sessions of clients will end")
+        # The settings of a colleague may be older than those that the cluster has.
+        if deleted_roles.ENDS in groups:
+            warn(f"This deploy ends the access of {groups[deleted_roles.ENDS][0]}")
+        if deleted_roles.RETURNS in groups:
+            warn(f"This deploy restores the access of {groups[deleted_roles.RETURNS][0]}")
         if LOCKS_OUT in groups:
             warn("The clients above cannot log in through HAProxy after this deploy")
 

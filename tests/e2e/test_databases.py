@@ -1,5 +1,9 @@
 """Roles, databases and privileges come from the settings."""
 
+import json
+from contextlib import ExitStack
+from typing import Any
+
 import psycopg
 import pytest
 import yaml
@@ -100,6 +104,96 @@ def test_what_leaves_the_page_is_kept_and_reported(described: bed.Run, cluster: 
     )
     assert refused.code == 1
     assert "Add --data drop=team8 to drop it" in refused.stderr
+
+
+LEAVER = {"leaver": {"member_of": ["analysts", "pg_monitor"]}, "feed": {"replication": True}}
+MEMBERSHIPS = "SELECT count(*) FROM pg_auth_members WHERE member = 'leaver'::regrole"
+
+
+def log_in(role: str, port: int, **options: str) -> psycopg.Connection[Any]:
+    options = {"user": role, "dbname": "postgres", "password": bed.secrets()[role], **options}
+    connection = bed.connect(port, **options)
+    connection.execute("SHOW port")
+    return connection
+
+
+def test_a_deleted_role_loses_its_access_on_all_ports(described: bed.Run, cluster: None) -> None:
+    bed.deploy(*page(ROLES | LEAVER, DATABASES))
+    bed.sql(bed.primary(), "GRANT pg_read_all_data TO leaver")
+    logins: list[tuple[str, int, dict[str, str]]] = [
+        *(("leaver", port, {}) for port in (bed.RW, bed.RO, bed.RO, bed.POOLED)),
+        ("leaver", bed.POOLED, {"dbname": "shop_ro"}),
+        ("feed", bed.RW, {"replication": "database"}),
+    ]
+    with ExitStack() as stack:
+        sessions = [stack.enter_context(log_in(r, port, **more)) for r, port, more in logins]
+        other = stack.enter_context(log_in("person1", bed.POOLED))
+        # This run records the new settings on each host but the primary, which is then replaced.
+        old = bed.primary()
+        limited = bed.deploy(*page(ROLES, DATABASES), "--exclude", old)
+        assert "does not end the access of these roles" in limited.stderr
+        bed.on(old, "rm /etc/pgha/applied.json")
+        sessions += [stack.enter_context(log_in("leaver", bed.RO)) for _ in range(2)]
+        run = bed.deploy(*page(ROLES, DATABASES))
+        assert "sessions of these roles\n    feed, leaver\n" in run.stderr
+        console = "runuser -u pgbouncer -- psql -XAtq -h /run/pgbouncer -p 6432"
+        pooled = bed.on("haproxy", f"cd / && {console} -c 'SHOW CLIENTS' -c 'SHOW SERVERS'")
+        assert "|leaver|" not in pooled
+        for session in sessions:
+            with pytest.raises(psycopg.OperationalError):
+                session.execute("SHOW port")
+        assert other.execute("SELECT 1").fetchone() == (1,)
+    for role, port, options in logins:
+        with pytest.raises(psycopg.OperationalError, match=r"not permitted|authentication failed"):
+            log_in(role, port, **options)
+    assert bed.sql(bed.primary(), MEMBERSHIPS) == "0"
+
+
+def test_a_restore_does_not_bring_back_the_login_of_a_deleted_role(
+    described: bed.Run, cluster: None
+) -> None:
+    bed.sql(bed.primary(), "ALTER ROLE leaver LOGIN")
+    options = ("--data", "target=latest", "--data", "confirm=pgha", *page(ROLES, DATABASES))
+    run = bed.pyinfra("day2/restore.py", "-y", *options)
+    assert run.code == 0, run.stderr[-4000:]
+    with pytest.raises(psycopg.OperationalError, match="not permitted"):
+        log_in("leaver", bed.RW)
+
+
+def test_drift_reports_a_role_that_the_settings_do_not_name(
+    described: bed.Run, cluster: None
+) -> None:
+    def drift() -> tuple[int, list[dict[str, str]]]:
+        options = ("--data", "verify_format=json", *page(ROLES, DATABASES))
+        run = bed.pyinfra("day2/drift.py", "-y", *options)
+        return run.code, json.loads(run.stdout[run.stdout.index("{") :])["access"]
+
+    bed.sql(bed.primary(), "CREATE ROLE contractor LOGIN SUPERUSER")
+    status, [access] = drift()
+    assert (status, access["role"]) == (3, "contractor")
+    bed.sql(bed.primary(), access["revoke"])
+    assert drift() == (0, [])
+
+
+def test_a_role_that_is_added_again_has_its_password(described: bed.Run, cluster: None) -> None:
+    password = bed.secrets()["leaver"]
+    run = bed.deploy(*page(ROLES | LEAVER | {"feed": {}}, DATABASES))
+    assert "lets these roles log in again" in run.stderr
+    for port in (bed.RW, bed.POOLED):
+        log_in("leaver", port, password=password).close()
+    assert bed.sql(bed.primary(), MEMBERSHIPS) == "2"
+    copies = "SELECT rolreplication FROM pg_roles WHERE rolname = 'feed'"
+    assert bed.sql(bed.primary(), copies) == "f"
+
+
+def test_the_owner_of_a_database_cannot_be_deleted(described: bed.Run, cluster: None) -> None:
+    roles = {name: role for name, role in ROLES.items() if name != "team1"}
+    databases = {name: database for name, database in DATABASES.items() if name != "team1"}
+    run = bed.pyinfra("deploy.py", "-y", *page(roles, databases))
+    assert run.code == 1
+    assert "team1 is missing in postgresql_roles, but owns the database team1" in run.stderr
+    assert bed.STARTING not in run.stderr
+    assert query("team1", "SELECT 1", database="team1") == "1"
 
 
 def test_a_dry_run_prints_the_sql_without_passwords(described: bed.Run, cluster: None) -> None:

@@ -8,7 +8,7 @@ from operations import checks, patroni, pgbouncer, postgresql, run
 from operations.monitoring import exporters
 from operations.patroni import dynamic_config
 from operations.pgbackrest import claim, missed, place
-from operations.postgresql import databases
+from operations.postgresql import databases, deleted_roles
 from operations.procedures.restore import finish, members, recover, stanza, undo
 from operations.procedures.restore.plan import RestorePlan
 from pgha.cluster import Node
@@ -82,8 +82,9 @@ def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
         members.swap_data(node=node, plan=plan)
         finish.wait_for_primary(node=node, plan=plan)
     if node.name == plan.host:
-        # A restored database still has its old passwords.
+        # A restored database still has its old passwords, and the logins of deleted roles.
         postgresql.set_system_passwords(node=node, secrets=secrets, has_replicas=False)
+        deleted_roles.revoke(node=node, is_restore=True)
         dynamic_config.reconcile(node=node)
         dynamic_config.wait_applied(node=node)
 

@@ -1,0 +1,1 @@
+noop: nothing to revoke

@@ -1,0 +1,257 @@
+"""A role that leaves the settings: the records, the plan, and the SQL on a real server."""
+
+import json
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import psycopg
+import pytest
+
+from facts.databases import RoleAccess, ServerObjects
+from operations import record as recording
+from operations.postgresql import databases
+from operations.postgresql import deleted_roles as steps
+from operations.postgresql.deleted_roles import ENDS, POSTPONES, RETURNS
+from pgha.cluster import Node
+from pgha.databases import deleted_roles, excess
+from pgha.databases.deleted_roles import FORMER, Access
+from pgha.deploy import record
+from pgha.deploy.record import Record
+from pgha.errors import ClusterError
+from tests.support import fact_values, harness, server_states
+from tests.support.clusters import SECRETS, cluster_with
+from tests.support.local_facts import read
+from tests.support.local_postgres import Server, needs_postgres, running_server
+
+ALICE = {"app": {}, "alice": {"createdb": True}}
+Deployed = Callable[..., None]
+
+
+def settings(*history: dict[str, Any]) -> dict[str, Any]:
+    """Return the recorded settings after a deploy of each of these postgresql_roles."""
+    recorded: dict[str, Any] = {}
+    for roles in history:
+        new = record.settings(cluster_with(postgresql_roles=roles))
+        recorded = deleted_roles.remembered(new, [recorded])
+    return recorded
+
+
+@pytest.fixture
+def deployed(monkeypatch: pytest.MonkeyPatch) -> Deployed:
+    def deploy(*history: dict[str, Any], host: str = "node1") -> None:
+        recording.applied[host] = Record(host, settings=settings(*history))
+
+    monkeypatch.setattr(recording, "applied", {})
+    return deploy
+
+
+def access(**values: Any) -> Access:
+    nothing = Access(in_recovery=False, logins=[], connected=[], databases={}, memberships=[])
+    return {**nothing, **values}  # type: ignore[typeddict-item]
+
+
+# --- records ------------------------------------------------------------------------------------
+
+
+def test_a_record_keeps_a_deleted_role_until_the_settings_name_it() -> None:
+    assert FORMER not in settings(ALICE, ALICE)
+    assert [*settings(ALICE, {"app": {}}, {"app": {}})[FORMER]] == ["alice"]
+    assert FORMER not in settings(ALICE, {"app": {}}, ALICE)
+    assert FORMER not in settings(ALICE, {"app": {}, "alice": {"state": "absent"}}, {"app": {}})
+
+
+def written(operation: Callable[..., None], **case: Any) -> dict[str, Any]:
+    outcome = harness.run(operation, {"facts": {"FilesAndUnits": {}}, **case})
+    return dict(json.loads(outcome.files[record.FILE])["settings"])
+
+
+def test_a_record_gets_the_deleted_roles_of_other_hosts(deployed: Deployed) -> None:
+    deployed({"app": {}})
+    deployed(ALICE, host="node2")
+    assert [*written(recording.save_objects)[FORMER]] == ["alice"]
+
+
+def test_a_role_is_recorded_before_it_is_created(deployed: Deployed) -> None:
+    deployed({"app": {}})
+    new = written(recording.save_new_roles, cluster={"postgresql_roles": ALICE})
+    assert ([*new["postgresql_roles"]], [*new[FORMER]]) == (["app"], ["alice"])
+
+
+# --- the plan -----------------------------------------------------------------------------------
+
+
+def on_node1(function: Callable[[Node], Any], facts: dict[str, Any], **case: Any) -> Any:
+    cluster = cluster_with(**case.get("cluster", {}))
+    here = harness.FakeHost("node1", facts, cluster, harness.Outcome())
+    here.data = here.data | case.get("options", {})
+    with harness._fake_pyinfra({"active": ["node1"], **case}, cluster, here):
+        return function(Node(cluster, cluster.host("node1"), harness.PLATFORMS["debian"]))
+
+
+@pytest.mark.parametrize(
+    ("state", "case", "cost"),
+    [
+        (access(logins=["alice"]), {}, ENDS),
+        (access(logins=["alice"]), {"options": {"phases": "etcd"}}, POSTPONES),
+        (access(logins=["alice"], in_recovery=True), {}, POSTPONES),
+        (access(connected=["alice"], in_recovery=True), {}, ENDS),
+        (None, {}, POSTPONES),
+        (access(), {}, None),
+    ],
+)
+def test_the_plan_says_whether_the_access_ends(
+    deployed: Deployed, state: Access | None, case: dict[str, Any], cost: str | None
+) -> None:
+    deployed(ALICE)
+    assert on_node1(steps.plan, {"RoleAccess": state}, **case) == (
+        {cost: ["alice"]} if cost else {}
+    )
+
+
+def test_the_plan_names_a_role_that_returns(deployed: Deployed) -> None:
+    deployed(ALICE, {"app": {}})
+    plan = on_node1(steps.plan, {"RoleAccess": access()}, cluster={"postgresql_roles": ALICE})
+    assert plan == {RETURNS: ["alice"]}
+
+
+def test_an_owner_is_refused_unless_the_settings_replace_it(deployed: Deployed) -> None:
+    deployed(ALICE)
+    facts = {"RoleAccess": access(logins=["alice"], databases={"shop": "alice"})}
+    with pytest.raises(ClusterError, match=r"alice is missing .* but owns the database shop"):
+        on_node1(steps.plan, facts)
+    assert "owns the database shop" in str(harness.run(steps.revoke, {"facts": facts}).refusal)
+    replaced = {"postgresql_databases": {"shop": {"owner": "app"}}}
+    assert on_node1(steps.plan, facts, cluster=replaced) == {ENDS: ["alice"]}
+
+
+# --- operations ---------------------------------------------------------------------------------
+
+
+def test_a_restore_locks_out_only_what_deploys_have_locked_out(deployed: Deployed) -> None:
+    deployed(ALICE | {"owner": {}}, {"app": {}, "new": {}})
+    state = access(logins=["alice", "new", "owner"], databases={"shop": "owner"})
+    case = {"facts": {"RoleAccess": state}, "arguments": {"is_restore": True}}
+    assert harness.run(steps.revoke, case).logs == ['ALTER ROLE "alice" NOLOGIN;']
+
+
+def test_a_replica_ends_sessions_after_it_has_replayed_nologin(
+    deployed: Deployed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    revoked = set[str]()
+    monkeypatch.setattr(steps, "_revoked", lambda: revoked)
+    deployed(ALICE)
+    harness.run(steps.revoke, {"facts": {"RoleAccess": access(logins=["alice"])}})
+    behind = access(in_recovery=True, logins=["alice"], connected=["alice"])
+    outcome = harness.run(steps.end_sessions, {"host": "node2", "facts": {"RoleAccess": behind}})
+    assert outcome.commands == []
+    assert "the end of the logins" in str(outcome.refusal)
+
+
+def test_a_role_that_returns_gets_only_what_its_new_entry_says(
+    deployed: Deployed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delitem(fact_values.EXPAND, "ServerObjects")
+    deployed(ALICE, {"app": {}})
+    locked = server_states.role(login=False, createdb=True)
+    facts = {"ServerObjects": server_states.server({"alice": locked}), "StatementError": None}
+    cluster = {"postgresql_roles": {"app": {}, "alice": {"keep_password": True}}}
+    on_node1(lambda node: databases.refuse_unsafe(node, SECRETS), facts, cluster=cluster)
+    outcome = harness.run(databases.apply, {"facts": facts, "cluster": cluster})
+    assert 'ALTER ROLE "alice" LOGIN NOCREATEDB;' in outcome.logs
+
+
+# --- a real server ------------------------------------------------------------------------------
+
+
+@pytest.fixture
+def server() -> Iterator[Server]:
+    with running_server("-c wal_level=logical") as running:
+        yield running
+
+
+def ask(server: Server, fact: Any, **arguments: Any) -> Any:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PGHOST", str(server.home))
+        return read(fact(), psql=f"{server.bin}/psql", port=server.port, **arguments)
+
+
+def connect(server: Server, user: str, **options: Any) -> psycopg.Connection[Any]:
+    place: dict[str, Any] = {"host": str(server.home), "port": server.port, "dbname": "postgres"}
+    return psycopg.connect(user=user, autocommit=True, **place | options)
+
+
+@needs_postgres
+def test_a_role_loses_login_memberships_and_sessions_and_others_lose_nothing(
+    server: Server,
+) -> None:
+    names = ["Jane@corp", "group", "never_created"]
+    server.sql(
+        """CREATE ROLE "Jane@corp" LOGIN REPLICATION; CREATE ROLE app LOGIN; CREATE ROLE boss;
+        CREATE ROLE "a""b"; CREATE ROLE "group" IN ROLE pg_monitor;
+        GRANT "a""b" TO boss WITH ADMIN OPTION; SET ROLE boss;
+        GRANT "a""b" TO "Jane@corp" WITH ADMIN OPTION; SET ROLE "Jane@corp";
+        GRANT "a""b" TO app, "group"; RESET ROLE; GRANT pg_read_all_data TO "Jane@corp";
+        CREATE TABLE own (); ALTER TABLE own OWNER TO "Jane@corp";"""
+    )
+    with (
+        connect(server, "Jane@corp") as session,
+        connect(server, "Jane@corp", replication="true") as stream,
+        connect(server, "app") as other,
+    ):
+        before = ask(server, RoleAccess, roles=names)
+        assert deleted_roles.with_access(names, before) == ["Jane@corp", "group"]
+        statements = [*deleted_roles.revoke(names, before), deleted_roles.end_sessions(names)]
+        server.sql("\n".join(statements))
+        assert ask(server, RoleAccess, roles=names) == access()
+        for connection in (session, stream):
+            with pytest.raises(psycopg.OperationalError):
+                connection.execute("SHOW port")
+        assert other.execute("""SELECT pg_has_role('a"b', 'USAGE')""").fetchone() == (True,)
+    with pytest.raises(psycopg.OperationalError, match="not permitted to log in"):
+        connect(server, "Jane@corp")
+    assert server.sql("SELECT tableowner FROM pg_tables WHERE tablename = 'own'") == "Jane@corp"
+
+
+@needs_postgres
+def test_a_dedicated_replica_rejects_a_role_that_can_still_log_in(
+    server: Server, deployed: Deployed
+) -> None:
+    deployed(ALICE)
+    cluster = cluster_with(data={"node3": {"replica_delay": "4h"}})
+    nodes = (Node(cluster, host, harness.PLATFORMS["debian"]) for host in cluster.postgres_members)
+    *usual, delayed = map(steps.rejections, nodes)
+    assert not any(usual)
+    server.sql("CREATE ROLE alice LOGIN")
+    (server.data / "pg_hba.conf").write_text("\n".join([*delayed, "local all all trust"]))
+    server.crash()
+    with pytest.raises(psycopg.OperationalError, match="rejects connection"):
+        connect(server, "alice")
+
+
+@needs_postgres
+def test_drift_names_each_other_login_and_superuser_with_its_remedies(server: Server) -> None:
+    def found(**roles: Any) -> list[excess.Excess]:
+        wanted = server_states.page({"app": {}, **roles}, {})
+        return [*excess.find(wanted, ask(server, ServerObjects, schemas={}))]
+
+    server.sql(
+        """CREATE ROLE app LOGIN; CREATE ROLE replicator LOGIN; CREATE ROLE monitoring LOGIN;
+        CREATE ROLE team; CREATE ROLE pgha_import_1a2b LOGIN REPLICATION"""
+    )
+    assert found() == []
+    server.sql(
+        'CREATE ROLE alice LOGIN; CREATE ROLE boss SUPERUSER; CREATE ROLE "x""\x1b" LOGIN;'
+        " CREATE ROLE superuser LOGIN SUPERUSER"
+    )
+    alice, boss, reserved, odd = found()
+    assert alice.text == (
+        "role alice can log in, but the settings do not say so. To declare it, add"
+        ' "alice": {"keep_password": True} to postgresql_roles.'
+        ' To revoke it: ALTER ROLE "alice" NOLOGIN;'
+    )
+    assert (boss.access, reserved.access) == ("is a superuser", "can log in and is a superuser")
+    assert "give it a name" in reserved.declare
+    assert odd.text.isprintable()
+    assert alice not in found(alice={"keep_password": True})
+    server.sql("".join(each.revoke for each in found()))
+    assert found() == []
