@@ -10,11 +10,12 @@ instead of `@local`. A log of this command contains the secrets: do not keep one
 """
 
 import click
-from pyinfra import inventory, logger
+from pyinfra import host, inventory, logger
 
 from operations import run
 from operations.secrets import require_secrets, secrets_source
 from operations.util.errors import report_errors
+from operations.util.screen import tell
 from pgha.secrets import store
 
 secrets = require_secrets("there is nothing to show")
@@ -22,4 +23,12 @@ if run.first_of(inventory):
     with report_errors():
         text = store.text(secrets, run.options().secret)
     logger.warning(f"printing secrets from {secrets_source().name} on stdout")
+    name = run.options().secret
+    # With @local, the settings may be those of another cluster.
+    roles = host.data.get("postgresql_roles") if run.inventory_file().suffix else None
+    if name in secrets.roles and isinstance(roles, dict) and name not in roles:
+        tell(
+            f"Warning: {name} is not in postgresql_roles. A role that was deleted there cannot log"
+            " in, and gets this password back if you add it again."
+        )
     click.echo(text, nl=False)

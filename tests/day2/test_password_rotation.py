@@ -221,6 +221,14 @@ def test_prints_secrets_once_for_all_hosts(secrets_file: Path) -> None:
     assert run.stdout == f"{SECRETS.rewind}\n"
 
 
+def test_warns_of_the_password_of_a_deleted_role(secrets_file: Path) -> None:
+    show = (FAKE, "day2/show_secrets.py", "-y", "--data", f"secrets_file={secrets_file}")
+    assert "not in postgresql_roles" not in pyinfra(*show, "--data", "secret=app").stderr
+    run = pyinfra(*show, "--data", "secret=app", "--data", 'postgresql_roles={"shop": {}}')
+    assert "app is not in postgresql_roles" in run.stderr
+    assert run.stdout == f"{APP_PASSWORD}\n"
+
+
 def test_refuses_to_print_missing_secrets(tmp_path: Path) -> None:
     run = pyinfra("@local", "day2/show_secrets.py", "-y", "--data", f"secrets_file={tmp_path}/no")
     assert re.search("there is no .*/no: ", refused(run))
