@@ -73,8 +73,8 @@ postgresql_parameters = {
 }
 
 # --- Roles and databases -----------------------------------------------------------------------
-# Deploys create and update these roles. An entry that you delete here stays in PostgreSQL; to drop
-# it, set it to {"state": "absent"}. `pgha password` prints the passwords.
+# Deploys create and update these roles. A role that you delete here loses its access; to drop it,
+# set it to {"state": "absent"}. `pgha password` prints the passwords.
 postgresql_roles = {
     "app": {},
     # "reporting": {"connection_limit": 5, "parameters": {"statement_timeout": "5min"}},
