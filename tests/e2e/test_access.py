@@ -1,6 +1,8 @@
 """Each role logs in only where and how the access rules allow it."""
 
 import json
+from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -94,22 +96,24 @@ def test_a_role_with_networks_connects_only_from_there(ruled: None, cluster: Non
     assert logs_in()
 
 
-def test_a_role_logs_in_with_its_certificate(
-    ruled: None, cluster: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.fixture
+def certificate(ruled: None) -> Iterator[dict[str, str]]:
+    """The options of a login with the certificate of the role `certified`."""
     run = bed.pyinfra(
         "day2/client_certificate.py", "-y", "--data", f"postgresql_roles={json.dumps(ROLES)}",
         "--data", "role=certified",
     )  # fmt: skip
     assert run.code == 0, run.stderr
-    files: dict[str, Any] = {"sslkey": "certified.key", "sslcert": "certified.crt"}
-    try:
-        assert logs_in(user="certified", password="", **files)
-        assert not logs_in(user="certified", password=bed.secrets()["certified"])
-        assert not logs_in(user="app", password="", **files)
-    finally:
-        for name in files.values():
-            Path(name).unlink()
+    files = {"sslkey": "certified.key", "sslcert": "certified.crt"}
+    yield {"password": "", **files}
+    for name in files.values():
+        Path(name).unlink()
+
+
+def test_a_role_logs_in_with_its_certificate(certificate: dict[str, Any], cluster: None) -> None:
+    assert logs_in(user="certified", **certificate)
+    assert not logs_in(user="certified", password=bed.secrets()["certified"])
+    assert not logs_in(user="app", **certificate)
 
 
 def test_a_rule_for_a_group_applies_to_its_members(ruled: None, cluster: None) -> None:
@@ -119,6 +123,25 @@ def test_a_rule_for_a_group_applies_to_its_members(ruled: None, cluster: None) -
 def test_a_role_logs_in_with_its_password_in_the_directory(ruled: None, cluster: None) -> None:
     assert logs_in(user="person", password="from-the-directory")
     assert not logs_in(user="person", password=bed.secrets()["person"])
+
+
+def test_a_deleted_role_cannot_use_its_certificate_or_the_directory(
+    certificate: dict[str, Any], cluster: None
+) -> None:
+    logins = {
+        "cert": {"user": "certified", **certificate},
+        "ldap": {"user": "person", "password": "from-the-directory"},
+    }
+    with ExitStack() as stack:
+        sessions = [stack.enter_context(bed.connect(bed.RW, **each)) for each in logins.values()]
+        for method, login in logins.items():
+            # The default roles, and a rule that would still admit the deleted one.
+            deploy({"postgresql_access_rules": [{"method": method}], "postgresql_ldap": LDAP})
+            with pytest.raises(psycopg.OperationalError, match="not permitted to log in"):
+                bed.connect(bed.RW, **login)
+        for session in sessions:
+            with pytest.raises(psycopg.OperationalError):
+                session.execute("SELECT 1")
 
 
 def test_a_directory_without_tls_gets_no_password(ruled: None, cluster: None) -> None:
