@@ -49,7 +49,8 @@ def deploy(node: Node, secrets: Secrets) -> None:
     site.start(node=node, secrets=secrets)
     limits.exempt_roles(node=node)
     members.restore_access_rules(node=node)
-    deleted_roles.revoke(node=node)  # again: there may have been no primary
+    if not run.is_preview():  # it would print the statements twice
+        deleted_roles.revoke(node=node)  # again: there may have been no primary
     deleted_roles.end_sessions(node=node)
     if is_first:
         deleted_roles.disconnect_clients(node=node)

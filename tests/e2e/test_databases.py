@@ -128,6 +128,9 @@ def test_a_deleted_role_loses_its_access_on_all_ports(described: bed.Run, cluste
     with ExitStack() as stack:
         sessions = [stack.enter_context(log_in(r, port, **more)) for r, port, more in logins]
         other = stack.enter_context(log_in("person1", bed.POOLED))
+        plan = bed.pyinfra("deploy.py", "--dry", *page(ROLES, DATABASES))
+        assert plan.stderr.count('ALTER ROLE "leaver" NOLOGIN;') == 1
+        assert sessions[0].execute("SELECT 1").fetchone() == (1,)
         # This run records the new settings on each host but the primary, which is then replaced.
         old = bed.primary()
         limited = bed.deploy(*page(ROLES, DATABASES), "--exclude", old)
