@@ -193,8 +193,8 @@ bench-failover: .venv/ready  ## ~4 h: failovers, 20 of each kind
 bench-pools bench-rules bench-bucket bench-accidents bench-upgrade: export PGHA_TESTBED = pgha-bench
 bench-cancels:  ## ~10 min: how long a cancel request can reach a commit that waits
 bench-backup:  ## ~1 h: backups and restores
-bench-pools:  ## ~10 min: the cost of keeping pooled connections clean
 bench-rules:  ## ~30 min: reloads and deploys with 100 and 1,000 access rules
+bench-pools:  ## ~5 min: the cost of the reset after each pooled transaction
 bench-bucket:  ## ~20 min: backups, restores and archiving with a bucket
 bench-accidents:  ## ~1 h: the search for accidents in 1 and 10 GB of WAL
 bench-upgrade:  ## ~2 h: upgrades with 1 and 10 GB of data

@@ -10,7 +10,6 @@ from collections.abc import Sequence
 
 from pyinfra import host
 
-from agents.findings.model import STALE_CHANNEL
 from facts.postgresql import HAS_APPLICATIONS, SERVICE, Access, PoolerAccess
 from operations import Commands, operation, packages, postgresql
 from operations.util import files, services
@@ -29,7 +28,8 @@ UNITS = "/etc/systemd/system"
 CONFIG, DROP_IN = pools.CONFIG, f"{UNITS}/{UNIT}.d/pgha.conf"
 SOCKET_DIR, AUTH_FILE = "/run/pgbouncer", "/etc/pgbouncer/pgha-users.txt"
 PAUSE_SCRIPT, PAUSE_UNIT = "/usr/local/bin/pgha-pause-pools", "pgha-pause-pools.service"
-RENEW_SCRIPT, WAIT_SCRIPT = "/usr/local/bin/pgha-renew-pools", "/usr/local/bin/pgha-wait-for-logins"
+WAIT_SCRIPT = "/usr/local/bin/pgha-wait-for-logins"
+RELEASED_SCRIPT = "/usr/local/bin/pgha-renew-pools"  # pgha-unfreeze has run it up to version 0.6
 # The option of psql before RECONNECT and PAUSE. psql goes on if an older version left no script.
 AFTER_LOGINS = rf"-c '\! {WAIT_SCRIPT}'"
 # A pause waits this long for open transactions, and then this long for another primary.
@@ -118,7 +118,12 @@ def configure(node: Node) -> Commands:
     has_role_limits = packages.supports(node, Feature.ROLE_LIMITS)
     tracked = "" if has_defaults else pools.tracked_parameters(node.cluster)
     values = {
-        **_logins(node),
+        "cluster": node.cluster,
+        "address": node.host.address,
+        "identity": ServiceIdentity(USER, node.name),
+        "socket_dir": SOCKET_DIR,
+        "psql": node.platform.psql,
+        "after_logins": AFTER_LOGINS,
         "auth_file": AUTH_FILE,
         "no_password": scram.OF_NO_PASSWORD,
         "pause_script": PAUSE_SCRIPT,
@@ -129,7 +134,7 @@ def configure(node: Node) -> Commands:
         "database_limits": pools.database_limits(node.cluster),
         "role_limits": pools.role_limits(node.cluster, node.host) if has_role_limits else {},
         "tracked": tracked,
-        "reset_query": pools.reset_query(node.cluster),
+        "ignored": pools.ignored_parameters(node.cluster),
         "suffix": READS,
         "fits": pools.fits,
     }
@@ -144,24 +149,9 @@ def configure(node: Node) -> Commands:
         File(CONFIG, files.render("pgbouncer/pgbouncer.ini.j2", **values), USER, USER, "640"),
     ]
     # Debian's package starts PgBouncer during the installation, as another user.
-    yield from services.apply(UNIT, desired, [DROP_IN], reload=_reload(node, tracked))
-
-
-def renew_script(node: Node) -> File:
-    script = files.render("pgbouncer/pgha-renew-pools.j2", channel=STALE_CHANNEL, **_logins(node))
-    return File(RENEW_SCRIPT, script, mode="755")
-
-
-def _logins(node: Node) -> dict[str, object]:
-    """Return what a template needs to log in to the console and to the primary."""
-    return {
-        "cluster": node.cluster,
-        "address": node.host.address,
-        "identity": ServiceIdentity(USER, node.name),
-        "socket_dir": SOCKET_DIR,
-        "psql": node.platform.psql,
-        "after_logins": AFTER_LOGINS,
-    }
+    yield from services.apply(
+        UNIT, desired, [DROP_IN], reload=_reload(node, tracked), then=f"rm -f {RELEASED_SCRIPT}"
+    )
 
 
 def console(node: Node) -> str:

@@ -27,8 +27,7 @@ def configure(node: Node) -> Commands:
             host.noop("no service of this host is watched")
         return
     tick_seconds = cluster.patroni.ttl / TICKS_PER_TTL
-    helpers = [pgbouncer.renew_script(node)] if node.is_haproxy else []
-    values = {"has_twin": bool(cluster.vrrp_peers(node.host)), "table": TABLE, "helpers": helpers}
+    values = {"has_twin": bool(cluster.vrrp_peers(node.host)), "table": TABLE}
     script = files.render(
         "unfreeze/pgha-unfreeze.j2",
         cluster=cluster,
@@ -40,7 +39,7 @@ def configure(node: Node) -> Commands:
         **values,
     )
     unit = files.render("unfreeze/pgha-unfreeze.service.j2", script=SCRIPT, **values)
-    desired = [*helpers, File(SCRIPT, script, mode="755"), File(UNIT_FILE, unit)]
+    desired = [File(SCRIPT, script, mode="755"), File(UNIT_FILE, unit)]
     yield from services.apply(UNIT, desired, [file.path for file in desired])
 
 

@@ -15,7 +15,7 @@ DAMAGE = (
 )
 POOLED = (
     "A client of the pooled port, such as a migration tool, may need a session of its own: connect"
-    " it to the port for writes. `pgha reconnect` removes what it has left in the pools."
+    " it to the port for writes."
 )
 # A client chooses the names in a line's prefix, even without a login, and the text of a RAISE. A
 # name with a line break can still forge an error, so findings from the log are only warnings.

@@ -6,7 +6,6 @@ PROGRAM, SETTINGS = "/usr/local/bin/pgha-findings", "/etc/pgha/findings.json"
 STATE = "/var/lib/pgha-pages"
 METRICS = "/run/pgha-findings/metrics"
 VERIFICATION = "pgha-verify-pages"
-STALE_CHANNEL = "pgha_stale"
 LEVELS = ("failed", "warning", "ok")
 
 

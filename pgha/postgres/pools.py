@@ -74,15 +74,11 @@ def tracked_parameters(cluster: Cluster) -> str:
     return f"{names}, search_path" if cluster.postgresql.version >= 18 else names
 
 
-def reset_query(cluster: Cluster) -> str:
-    """Return what PgBouncer runs after each transaction; "" is nothing.
+def ignored_parameters(cluster: Cluster) -> str:
+    """Return the parameters that PgBouncer accepts in a login, but does not apply.
 
-    PostgreSQL 17 does not report search_path. So the next client of a connection would get that of
-    the previous one. PgBouncer has one such query, and ends each session of a database in session
-    mode with it, too: that has to reset everything.
+    PostgreSQL 17 does not report search_path, so PgBouncer cannot keep it for each client. To
+    refuse it would lock out clients that only name the default (currentSchema=public).
     """
-    if cluster.postgresql.version >= 18:
-        return ""
-    modes = {database.pool_mode for database in cluster.databases.values()}
-    # RESET costs up to a third of the throughput of the smallest reads, DISCARD ALL three quarters.
-    return "DISCARD ALL" if "session" in modes else "RESET search_path"
+    names = "extra_float_digits"
+    return names if cluster.postgresql.version >= 18 else f"{names},search_path"

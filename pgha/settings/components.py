@@ -216,6 +216,7 @@ class Pgbouncer(Component, prefix="pgbouncer_", group="haproxy", effect=Effect.R
     port: Annotated[Port, Effect.ADDRESS]
     pool_size: int = Field(ge=1, le=10000, description="1 to 10000 connections")
     query_wait_seconds: int = Field(ge=1, le=3600, description="1 to 3600 seconds")
+    reset_connections: bool = Field(description="True or False")
     lifetime_seconds: int = Field(ge=10, le=86400, description="10 to 86400 seconds")
 
 

@@ -202,7 +202,7 @@ def reinit_member(name: str, yes: bool) -> None:
 def renew_pools(database: str) -> None:
     """Replace the connections behind the pooled port. Its clients see no error.
 
-    This removes what earlier clients have left there, such as parameters and advisory locks.
+    Use it after you have changed the parameters of a role or a database by hand.
 
     \b
         pgha reconnect

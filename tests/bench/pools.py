@@ -1,6 +1,6 @@
-"""What it costs to keep pooled connections clean: `make bench-pools`.
+"""What the reset after each pooled transaction costs: `make bench-pools`.
 
-Both HAProxy hosts serve `pgbench -S` at the same time, one with each configuration. Then they swap.
+Both HAProxy hosts serve pgbench at the same time, one with and one without it. Then they swap.
 """
 
 import re
@@ -10,12 +10,10 @@ from pgha.postgres.pools import CONFIG
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 
-# Scripts for sed, and the seconds of a run. The first has to outlast the lifetime of connections.
-OF_VERSION_0_3 = "/^server_check_query/d; /^server_lifetime/d"
-VARIANTS = {
-    "as deployed": ("", 90),
-    "DISCARD ALL after each transaction": ("$a server_reset_query_always = 1", 10),
-}
+# Scripts for sed.
+AS_DEPLOYED, NO_RESET = "", "/^server_reset_query_always/d"
+WORKLOADS = ("-S", "-S -M prepared", "-b tpcb-like", "-b tpcb-like -M prepared")
+SECONDS = 10
 LOGIN = "read -r PGPASSWORD; export PGPASSWORD PGUSER=app PGDATABASE=app"
 
 
@@ -24,11 +22,11 @@ def pgbench(proxy: str, options: str) -> str:
     return bed.on("pgbackrest", command, stdin=bed.secrets()["app"], timeout=deadlines.INSTALL)
 
 
-def rate(proxy: str, script: str, seconds: int) -> float:
+def rate(proxy: str, script: str, workload: str) -> float:
     restart = "systemctl restart pgbouncer"
     bed.on(proxy, f"sed -i.deployed '{script}' {CONFIG} && {restart}")
     try:
-        output = pgbench(proxy, f"-p {bed.POOLED} -nS -c 8 -T {seconds}")
+        output = pgbench(proxy, f"-p {bed.POOLED} -n {workload} -c 8 -T {SECONDS}")
     finally:
         bed.on(proxy, f"mv {CONFIG}.deployed {CONFIG} && {restart}")
     return float(re.findall(r"tps = (\S+)", output)[0])
@@ -36,17 +34,15 @@ def rate(proxy: str, script: str, seconds: int) -> float:
 
 def main() -> None:
     proxies = bed.TARGET.names("haproxy")
-    pgbench(proxies[0], f"-p {bed.RW} -i")
-    for name, (script, seconds) in VARIANTS.items():
+    pgbench(proxies[0], f"-p {bed.RW} -i -s 16")
+    for workload in WORKLOADS:
         with ThreadPoolExecutor() as pool:
             runs = [
-                [*pool.map(rate, order, (script, OF_VERSION_0_3), (seconds, seconds))]
+                [*pool.map(rate, order, (AS_DEPLOYED, NO_RESET), (workload, workload))]
                 for order in (proxies, proxies[::-1])
             ]
-        new, old = map(sum, zip(*runs, strict=True))
-        print(
-            f"{name}: {new / old:.1%} of the throughput of version 0.3 ({old / 2:.0f} per second)"
-        )
+        reset, plain = map(sum, zip(*runs, strict=True))
+        print(f"{workload}: {reset / plain:.0%} of {plain / 2:.0f} per second without the reset")
 
 
 if __name__ == "__main__":

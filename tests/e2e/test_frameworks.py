@@ -22,31 +22,24 @@ def installed(deployed):
     with bed.connect(bed.RW) as session:
         session.execute(HALFWAY)
     for name in FRAMEWORKS:
-        tool = migration(name, 1, bed.RW)
-        assert tool.wait() == 0, tool.lines
+        migrate_as_in_the_manual(name, 1)
 
 
 def migrate_as_in_the_manual(name, number):
-    """Wait for the advisory lock that an earlier run may have left in the pool."""
-    bed.wait_until(
-        f"migration {number} of {name}", lambda: migration(name, number, bed.RW).wait() == 0,
-        deadlines.REJOIN,
-    )  # fmt: skip
+    tool = migration(name, number, bed.RW)
+    assert tool.wait() == 0, tool.lines
 
 
 def test_migrations_cause_only_the_errors_of_a_direct_connection():
     with serving(bed.RW) as direct, serving(bed.POOLED) as pooled:
         for name in FRAMEWORKS:
-            assert migration(name, 2, bed.RW).wait() == 0
+            migrate_as_in_the_manual(name, 2)
             tool = migration(name, 3, bed.POOLED)
-            # Rails and node-pg-migrate cannot release their lock on another connection.
+            # The reset has already released the lock of Rails and node-pg-migrate.
             assert tool.wait() == 0 or "Failed to release" in str(tool.lines), tool.lines
             migrate_as_in_the_manual(name, 3)
-        wait_working(pooled)  # the pool is renewed only after the first error
         with serving(bed.POOLED) as restarted:
             pass
-    for host in bed.TARGET.names("haproxy"):
-        print(bed.on(host, "journalctl -q -b -u pgha-unfreeze -o short-precise"))
     assert errors(pooled) <= errors(direct)
     assert errors(restarted) == set()
 

@@ -1,82 +1,111 @@
-"""What clients leave on pooled connections goes away, and planned changes wait for them."""
+"""No pooled client gets what another one has left, and planned changes wait for them."""
 
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 
 import psycopg
 import pytest
 
-from tests.e2e.support import checks, deadlines, settings
+from tests.e2e.support import checks, deadlines, leftovers, settings
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import pgha
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("cluster")]
 
-# The rows "never" of PgBouncer's table of SQL features, and how to find each. Only a superuser can
-# LOAD a library from outside of plugins/, and the pooled port admits none.
-LEFTOVERS = {
-    "SET lock_timeout = 7": "pg_settings WHERE name = 'lock_timeout' AND setting = '7'",
-    "SET ROLE app": "current_setting('role') role WHERE role = 'app'",
-    "LISTEN news": "pg_listening_channels()",
-    "DECLARE held CURSOR WITH HOLD FOR SELECT": "pg_cursors WHERE is_holdable",
-    "PREPARE own AS SELECT": "pg_prepared_statements WHERE from_sql",
-    "CREATE TEMP TABLE kept ()": "pg_class WHERE relpersistence = 't'",
-    "SELECT pg_advisory_lock(7)": "pg_locks WHERE locktype = 'advisory'",
-}
-FOUND = "SELECT " + ", ".join(f"EXISTS (SELECT FROM {each})" for each in LEFTOVERS.values())
 
-
-def found(session):
-    return {*session.execute(FOUND, prepare=False).fetchone()}
+@pytest.fixture(scope="module")
+def objects(deployed):
+    with bed.connect(bed.RW) as direct:
+        direct.execute(leftovers.OBJECTS)
 
 
 @pytest.fixture
-def session():
-    """A client of a pool whose only connection has all leftovers."""
+def clients(objects):
+    """Two clients of a pool that has one new connection."""
     pgha("reconnect", "app")
-    with bed.connect(bed.POOLED) as session:
-        session.execute(";".join(LEFTOVERS))
-        assert found(session) == {True}
-        yield session
+    with bed.connect(bed.POOLED) as first, bed.connect(bed.POOLED) as second:
+        yield first, second
 
 
-def wait_for_rest(database):
-    servers = f"cd /; psql -At -h /run/pgbouncer -p {bed.POOLED} -c 'SHOW SERVERS'"
-    bed.wait_until(
-        "its rest",
-        lambda: f"|{database}|none|used|" in bed.on("haproxy", servers, user="pgbouncer"),
-    )
+def test_a_session_of_its_own_keeps_each_kind_of_state(objects):
+    with bed.connect(bed.RW) as direct:
+        pid = leftovers.leave(direct)
+        assert leftovers.find(direct) == (pid, {*leftovers.SOURCES})
 
 
-def test_an_idle_connection_is_reset(session):
-    pid = session.execute("SELECT pg_backend_pid()").fetchone()
-    wait_for_rest("app")
-    assert found(session) == {False}
-    assert session.execute("SELECT pg_backend_pid()").fetchone() == pid
+def test_the_next_client_of_a_connection_gets_no_state(clients):
+    first, second = clients
+    pid = leftovers.leave(first)
+    assert leftovers.find(second) == (pid, set())
+
+
+def test_a_client_that_is_lost_in_a_transaction_leaves_no_state(clients):
+    first, second = clients
+    first.execute("BEGIN")
+    leftovers.leave(first)
+    first.pgconn.finish()
+    assert leftovers.find(second)[1] == set()
+
+
+def test_a_client_that_is_lost_in_a_pipeline_leaves_no_state(clients):
+    first, second = clients
+    first.pgconn.enter_pipeline_mode()
+    for statement in ("BEGIN", *leftovers.SOURCES, "COMMIT"):
+        first.pgconn.send_query_params(statement.encode(), None)
+    first.pgconn.send_flush_request()
+    assert first.pgconn.get_result().command_status == b"BEGIN"
+    first.pgconn.finish()
+    assert leftovers.find(second)[1] == set()
+
+
+def test_a_tenant_lasts_for_its_transaction(clients):
+    first, second = clients
+    with first.transaction():
+        first.execute("SET LOCAL app.tenant = 'a'")
+        assert first.execute("SHOW app.tenant").fetchone() == ("a",)
+    assert second.execute("SHOW app.tenant").fetchone() == ("",)
+
+
+def test_a_prepared_statement_outlasts_resets_and_a_migration(clients):
+    first, second = clients
+    second.execute("CREATE TABLE migrated AS SELECT 1 AS a")
+    assert first.execute("TABLE migrated", prepare=True).fetchall() == [(1,)]
+    second.execute("ALTER TABLE migrated ADD b int DEFAULT 2")
+    assert first.execute("TABLE migrated", prepare=True).fetchall() == [(1, 2)]
 
 
 def test_a_reset_connection_for_reads_stays_read_only():
     with bed.connect(bed.POOLED, dbname="app_ro") as reader:
-        reader.execute("SELECT")
-        wait_for_rest("app_ro")
-        assert reader.execute("SHOW default_transaction_read_only").fetchone() == ("on",)
+        for statement in ("SELECT", "SET default_transaction_read_only = off", "DISCARD ALL"):
+            with bed.connect(bed.POOLED, dbname="app_ro") as other:
+                other.execute(statement)
+            assert reader.execute("SHOW default_transaction_read_only").fetchone() == ("on",)
 
 
-def test_a_busy_connection_is_replaced(session):
-    end = time.monotonic() + deadlines.SERVICE_BACK
-    while found(session) != {False}:
-        assert time.monotonic() < end
-        session.execute("SELECT pg_sleep(0.5)")
+@pytest.fixture
+def without_reset():
+    bed.deploy("--data", "pgbouncer_reset_connections=false", "--data", "phases=haproxy")
+    yield
+    bed.deploy("--data", "phases=haproxy")
 
 
-def test_reconnect_waits_for_the_transaction(session):
-    with session.transaction():
-        session.execute("SET lock_timeout = 7")
+def test_without_the_reset_state_stays_and_the_check_names_a_listener(without_reset, clients):
+    first, second = clients
+    with bed.connect(bed.RW) as sender:
+        leftovers.leave(first)
+        assert "SET app.tenant = 'a'" in leftovers.find(second)[1]
+        sender.execute("NOTIFY news")
+    assert "LISTEN" in checks.described()["sessions"]
+
+
+def test_reconnect_waits_for_the_transaction(clients):
+    client, backend = clients[0], "SELECT pg_backend_pid()"
+    with client.transaction():
+        pid = client.execute(backend).fetchone()
         assert "on haproxy and haproxy2" in pgha("reconnect", "app")
-        assert True in found(session)
-    assert session.execute("SHOW lock_timeout").fetchone() == ("0",)
+        assert client.execute(backend).fetchone() == pid
+    assert client.execute(backend).fetchone() != pid
     assert "there is no pool for database App" in pgha("reconnect", "App", status=1)
 
 
@@ -117,32 +146,6 @@ def test_a_planned_change_ends_no_login_of_pgbouncer(change):
             bed.on("haproxy", f'timeout 30 sh -c "{WAITS_FOR_LOGINS}"', check=False)
         changed.result()
         assert query.result().fetchone() == login
-
-
-def test_the_check_names_a_client_that_listens(session):
-    with bed.connect(bed.RW) as sender:
-        session.execute("LISTEN news")
-        sender.execute("NOTIFY news")
-    assert "LISTEN" in checks.described()["sessions"]
-
-
-@pytest.mark.parametrize("database", ["app", "app_ro"])
-def test_a_statement_from_before_a_migration_renews_its_pool(database):
-    since, query = time.time(), f"TABLE of_{database}"
-    renewals = f"journalctl -q -u pgha-unfreeze --since @{since:.0f}"
-    with bed.connect(bed.RW) as direct, bed.connect(bed.POOLED, dbname=database) as pooled:
-
-        def columns():
-            with suppress(psycopg.errors.FeatureNotSupported, psycopg.errors.UndefinedTable):
-                return len(pooled.execute(query, prepare=True).description or ())
-
-        pgha("reconnect")
-        direct.execute(f"CREATE {query} (a int)")
-        bed.wait_until("the table", lambda: columns() == 1)
-        direct.execute(f"ALTER {query} ADD b int")
-        while columns() != 2:  # without a pause, which would reset the connection
-            assert time.time() < since + deadlines.SERVICE_BACK
-    bed.wait_until("its log", lambda: f"pools of {database} " in bed.on("haproxy", renewals))
 
 
 @contextmanager

@@ -106,6 +106,7 @@ def test_this_version_continues_with_the_cluster(inventory: Path) -> None:
     assert "pgha-pre-promote" in bed.on("node1", "cat /etc/patroni/config.yml")
     assert query("SELECT count(*) FROM orders", inventory.parent) == [(1000,)]
     assert not scram.is_accepted(HAPROXY, bed.POOLED, "postgres", "pgbouncer", "md5")
+    assert "pgha-renew-pools" not in bed.on("haproxy", "ls /usr/local/bin; ps -eo args")
     again = json.loads(run(bed.ROOT, str(inventory), "deploy.py", "-y", "--json"))
     changes = [each["name"] for each in again["results"]["operations"] if each["success"]]
     assert changes == []

@@ -37,7 +37,6 @@ OWN_OPTIONS = {
     "templates/patroni/pgha-pg-rewind.j2": "the role rewind_user",
     "templates/pgbackrest/pgha-create-replica.j2": "the role replicator",
     "templates/patroni/service.conf.j2": "only CHECKPOINT",
-    "templates/pgbouncer/pgha-renew-pools.j2": "the role pgbouncer",
     "operations/sessions/copies/migration.py": "the owner, in a copy",
 }
 

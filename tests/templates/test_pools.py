@@ -81,12 +81,13 @@ def test_a_pause_has_all_databases_for_writes_except_those_in_session_mode(tmp_p
     assert names == ['"app"', '"a ""b"" $c"', '"session"']
 
 
-def test_errors_renew_only_their_own_pool_and_not_without_a_limit(tmp_path) -> None:
-    host, servers = Host(tmp_path), (("app", 0, 7), ("other", 0, 77), ("closing", 1, 8))
-    rows = ("database|{}\nclose_needed|{}\nremote_pid|{}\n\n".format(*each) for each in servers)
-    host.write("servers", "".join(rows))
-    host.stub("/usr/lib/postgresql/18/bin/psql", "cat ~/servers")
-    script = text_of("debian", "haproxy", "/usr/local/bin/pgha-renew-pools")
-    host.install("renew", script.partition("while :; do")[0] + "yes '7 8' | head -n 9 | renew")
-    host.run("renew")
-    assert [call.split()[-1] for call in host.calls("RECONNECT")] == ['"app"'] * 6
+@pytest.mark.parametrize("version", [17, 18])
+@pytest.mark.parametrize(
+    ("settings", "always"), [({}, "1"), ({"pgbouncer_reset_connections": False}, "0")]
+)
+def test_a_reset_follows_each_transaction_unless_it_is_turned_off(
+    version: int, settings: dict[str, Any], always: str
+) -> None:
+    config = pgbouncer_ini(postgresql_version=version, **settings)["pgbouncer"]
+    assert config["server_reset_query"] == "DISCARD ALL"
+    assert config["server_reset_query_always"] == always

@@ -666,17 +666,14 @@ def test_each_client_keeps_the_parameters_that_postgresql_reports(
     assert config.get("track_extra_parameters") == tracked
 
 
-def test_no_client_gets_the_search_path_of_another_one_from_postgresql_17() -> None:
-    def reset(version: int, pool_mode: str) -> tuple[str | None, ...]:
-        databases = {"app": {"pool_mode": pool_mode}}
-        config = pgbouncer_ini(postgresql_version=version, postgresql_databases=databases)
-        names = ("server_reset_query", "server_reset_query_always", "ignore_startup_parameters")
-        return tuple(config["pgbouncer"].get(name) for name in names)
-
-    ignored = "extra_float_digits,search_path"
-    assert reset(17, "transaction") == ("RESET search_path", "1", ignored)
-    assert reset(17, "session") == ("DISCARD ALL", "1", ignored), "a session leaves more behind"
-    assert reset(18, "session") == (None, None, "extra_float_digits")
+@pytest.mark.parametrize(
+    ("version", "ignored"), [(17, "extra_float_digits,search_path"), (18, "extra_float_digits")]
+)
+def test_a_login_may_name_a_search_path_that_pgbouncer_cannot_keep(
+    version: int, ignored: str
+) -> None:
+    config = pgbouncer_ini(postgresql_version=version)["pgbouncer"]
+    assert config["ignore_startup_parameters"] == ignored
 
 
 def test_a_long_session_does_not_keep_pgbouncer_from_restarting() -> None:

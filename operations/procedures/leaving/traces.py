@@ -64,7 +64,7 @@ def of(node: Node) -> dict[str, Traces]:
         "haproxy": Traces(
             (keepalived.DROP_IN, pgbouncer.DROP_IN, haproxy.DROP_IN, keepalived.CONFIG,
              pgbouncer.CONFIG, haproxy.CONFIG, f"{UNITS}/{pgbouncer.PAUSE_UNIT}",
-             pgbouncer.PAUSE_SCRIPT, pgbouncer.RENEW_SCRIPT, pgbouncer.WAIT_SCRIPT,
+             pgbouncer.PAUSE_SCRIPT, pgbouncer.RELEASED_SCRIPT, pgbouncer.WAIT_SCRIPT,
              pgbouncer.AUTH_FILE),
             (f"{DIRECTORY}/pgbouncer", *haproxy.SCRIPTS, "/run/haproxy-admin.sock"),
         ),

@@ -6,4 +6,4 @@ facts:
     but: {/etc/systemd/system/pgbouncer.service.d/pgha.conf: {mtime: 3000}}
     units: {pgbouncer.service: running}
 commands:
-- systemctl daemon-reload && systemctl enable pgbouncer.service && systemctl restart pgbouncer.service
+- systemctl daemon-reload && systemctl enable pgbouncer.service && systemctl restart pgbouncer.service && rm -f /usr/local/bin/pgha-renew-pools
