@@ -1,6 +1,7 @@
 """Print a line for each backup of a repository: its label, its end, and any damage.
 
-The exit status is 2 if the repository cannot be read, and 3 if the newest backup is damaged.
+The exit status is 2 if the repository cannot be read, 3 if the newest backup is damaged, and 4
+if the WAL after it has a gap.
 """
 
 import re
@@ -39,7 +40,9 @@ def main(stanza: str, number: str, directory: str, verification: str) -> int:
     print(report, end="")
     for problem in repository.closed_folders():
         print(f"repository 0 {problem}")
-    return 3 if backups and backups[-1].label in problems else 0
+    if not backups or backups[-1].label not in problems:
+        return 0
+    return 4 if damage.has_gap(repository, backups[-1]) else 3
 
 
 if __name__ == "__main__":

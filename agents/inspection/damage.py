@@ -9,7 +9,7 @@ from typing import Any
 
 from ..common.wal import segment_name, segment_number
 from .memory import Memory
-from .repository import Backup, Damage, Repository
+from .repository import Backup, Damage, Gap, Repository
 
 Listing = Mapping[str, Mapping[str, Any]]
 MANIFEST = "backup.manifest"
@@ -55,6 +55,15 @@ def find(
             problems[backup.label] = problem
     memory.save()
     return problems
+
+
+def has_gap(repository: Repository, backup: Backup) -> bool:
+    """Return whether a WAL segment is missing after the start of a backup."""
+    try:
+        _require_wal(repository, Memory(repository), backup, invalid=())
+    except Damage as error:
+        return isinstance(error, Gap)
+    return False
 
 
 def _problem(require: Callable[..., None], *arguments: object) -> str:
@@ -118,7 +127,7 @@ def _require_wal(
     for number in range(first, last + 1):
         if number not in archived:
             position = segment_name(0, number)[8:]  # its timeline is unknown
-            raise Damage(f"WAL segment …{position} is missing")
+            raise Gap(f"WAL segment …{position} is missing")
 
     timelines = sorted({_timeline(name) for name in entries if re.match("[0-9A-F]{8}", name)})
     for timeline in timelines:

@@ -24,6 +24,10 @@ class Damage(Exception):
     """A restore would fail."""
 
 
+class Gap(Damage):
+    """A WAL segment is missing, so only a new backup leads to the end of the archive."""
+
+
 class Backup(NamedTuple):
     """A backup, the earlier ones that it builds on, and the folder and the start of its WAL."""
 

@@ -186,7 +186,7 @@ def wal_gaps(
 ) -> CheckResult:
     """Each repository has every WAL segment since its oldest backup began, on all timelines.
 
-    Do: Run `pgha backup full`, then see "A backup check failed" in docs/backups.md.
+    Do: Run `pgha backup`, then see "A backup check failed" in docs/backups.md.
 
     + archives: by repository, in the order of pgBackRest's numbers
     """
@@ -209,8 +209,8 @@ def wal_gaps(
         problems += [f"{prefix}{problem}" for problem in wal.gaps(first, needed)]
         evidence.append(f"{prefix}no gap in {len(needed)} segments since {first}")
     hint = (
-        "Backups before a gap can be recovered up to the gap only. Take a full backup (`systemctl"
-        " start pgbackrest-backup@full`). Another member may still have the segment: see"
+        "Backups before a gap can be recovered up to the gap only. If no backup follows the gap"
+        " yet, run `pgha backup`. Another member may still have the segment: see"
         ' "A backup check failed" in docs/backups.md.'
     )
     return result("; ".join(evidence), problems, hint)

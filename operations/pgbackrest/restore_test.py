@@ -148,6 +148,10 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
             each.name: f"{INSPECT} {inspection.arguments(cluster, number)}"
             for number, each in repositories.by_number(cluster).items()
         },
+        backup_units={
+            each.name: f"{repositories.service_name(each)}@diff.service"
+            for each in settings.all_repositories
+        },
         restore_jobs=[restore_job(each.name) for each in settings.all_repositories],
         scheduled=timers(cluster),
     )

@@ -223,6 +223,21 @@ def test_an_intact_backup_is_offered_until_the_repair(
     assert scene.look()[0] == {}
 
 
+@pytest.mark.parametrize("kind", ["later WAL", "bundle"])
+def test_only_a_gap_asks_for_a_backup_and_only_once(scene: Scene, kind: str) -> None:
+    for path in paths(scene, kind):
+        gone(path)
+    scene.server.start()
+    assert not scene.scheduled("run", "archive")
+    has_gap = scene.host.path("/run/pgha-check-archive/gap-main").exists()
+    scene.scheduled("report", "archive", "failed")
+    assert has_gap == ("WAL" in kind)
+    if has_gap:
+        assert scene.backs_up("diff")
+        assert scene.scheduled("run", "archive")
+        assert scene.restores()
+
+
 @pytest.mark.parametrize("slow", ["--set=", "--output=json"])
 def test_what_does_not_answer_is_not_damaged(built: Scene, monkeypatch, slow: str) -> None:
     built.reset()

@@ -30,13 +30,16 @@ def check(
         numbers={"verify": 1, "verify-offsite": 2},
         scheduled=["verify"],
         inspections={"main": "inspect-backups pgha 1"},
+        backup_units={"main": "backup@diff", "offsite": "backup-offsite@diff"},
     )
     text = text.replace("/run/pgha-check-", f"{folder}/run-").replace("/var/metrics", str(folder))
     text = text.replace("/etc/systemd/system", str(folder))
     for name, script in {
-        "pgbackrest": f'echo "$*" >>log\necho "{output}"\nexit {status}',
+        "pgbackrest": f'echo "$*" >>log\necho "{output}"\n[ "$3" = check ] || exit {status}',
         "inspect-backups": f'echo "{output}"\nexit {status}',
         "restore-test": 'echo restore-test "$@"',
+        "runuser": 'shift 3 && "$@"',
+        "systemctl": 'echo "$*" >>started',
         "keep-reserve": 'shift && "$@"',
     }.items():
         (folder / name).write_text(f"#!/bin/sh\n{script}\n")
@@ -94,6 +97,7 @@ def test_the_result_of_a_restore_test_is_reported(tmp_path: Path) -> None:
             3,
             ["backups 1", "last_backup_timestamp_seconds 1736038920"],
         ),
+        ("A 1736038920 a gap", 4, ["backups 0"]),
     ],
 )
 def test_the_intact_backups_of_each_repository_are_reported(
@@ -104,6 +108,15 @@ def test_the_intact_backups_of_each_repository_are_reported(
     labels = '{stanza="pgha",check="archive",repository="main"}'
     expected = [f"pgha_check_{metric.replace(' ', f'{labels} ')}" for metric in metrics]
     assert [line for line in lines if "repository=" in line] == expected
+
+
+@pytest.mark.parametrize("status", [0, 2, 3, 4])
+def test_only_a_wal_gap_starts_a_backup(tmp_path: Path, status: int) -> None:
+    (tmp_path / "started").touch()
+    assert check(tmp_path, "run", "archive", status=status).returncode == bool(status)
+    assert check(tmp_path, "back-up", "archive").returncode == 0
+    expected = ["start --no-block backup@diff"] if status == 4 else []
+    assert (tmp_path / "started").read_text().splitlines() == expected
 
 
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="there is no systemd")
