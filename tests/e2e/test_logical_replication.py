@@ -100,7 +100,8 @@ def test_a_replica_that_lagged_too_far_stops_no_subscriber(slot: None, cluster: 
     replica = next(node for node in bed.NODES if node != primary)
     senders = "SELECT count(*) FROM pg_stat_replication WHERE application_name LIKE 'node%'"
     write = "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000))"
-    bed.sql(primary, "ALTER SYSTEM SET max_slot_wal_keep_size = '64MB'")
+    limits = ("max_slot_wal_keep_size", "wal_keep_size")
+    bed.sql(primary, "".join(f"ALTER SYSTEM SET {name} = '64MB';" for name in limits))
     bed.sql(primary, "SELECT pg_reload_conf()")
     bed.docker("pause", bed.container(replica))
     try:
@@ -118,7 +119,7 @@ def test_a_replica_that_lagged_too_far_stops_no_subscriber(slot: None, cluster: 
         bed.sql(primary, "CHECKPOINT")
     finally:
         bed.docker("unpause", bed.container(replica))
-        bed.sql(primary, "ALTER SYSTEM RESET max_slot_wal_keep_size")
+        bed.sql(primary, "".join(f"ALTER SYSTEM RESET {name};" for name in limits))
         bed.sql(primary, "SELECT pg_reload_conf()")
     bed.wait_until("streaming", bed.healthy, deadlines.REJOIN)
     bed.sql(primary, "\\connect app\nINSERT INTO written VALUES (-1)")
