@@ -23,6 +23,7 @@ CREATE_REPLICA = "/usr/local/bin/pgha-create-replica"
 WAL_DIRECTORY = "/usr/local/bin/pgha-wal-directory"
 # `pgbackrest check` rejects an archive_command that does not contain "pgbackrest".
 ARCHIVE_PUSH = "/usr/local/bin/pgha-pgbackrest-push"
+MARK_RECEIVED = "/usr/local/bin/pgha-mark-received"
 # For root: etcdctl with the host's certificate and etcd's root password.
 ETCDCTL = "/usr/local/sbin/pgha-etcdctl"
 

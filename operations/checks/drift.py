@@ -28,7 +28,7 @@ ALTER_SYSTEM = "/postgresql.auto.conf"
 # Patroni sets these for each member, or for its role.
 OF_A_MEMBER = re.compile(
     "listen_addresses|primary_conninfo|primary_slot_name|synchronous_standby_names|restore_command"
-    "|recovery_target.*|recovery_min_apply_delay"
+    "|recovery_target.*|recovery_min_apply_delay|recovery_end_command"
 )
 
 Parameters = Mapping[str, tuple[str, str] | None]

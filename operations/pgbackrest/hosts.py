@@ -1,6 +1,7 @@
 """pgBackRest on the database hosts, which archive WAL, and on the hosts that take backups."""
 
 import math
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
@@ -23,7 +24,15 @@ from operations.util.reading import read
 from operations.util.screen import say
 from operations.util.wait import retry
 from pgha import sites
-from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
+from pgha.cluster import (
+    ARCHIVE_GET,
+    ARCHIVE_PUSH,
+    CREATE_REPLICA,
+    MARK_RECEIVED,
+    SOCKET_DIR,
+    Cluster,
+    Node,
+)
 from pgha.errors import ClusterError
 from pgha.secrets import Secrets
 from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
@@ -33,6 +42,7 @@ CONFIG_DIRECTORY = "/etc/pgbackrest"  # of other tools; pgBackRest prefers it to
 DATABASE_CONF, PUSH_CONFIG = "pgbackrest/database.conf.j2", "/etc/pgha/pgbackrest-push"
 SERVER = "pgbackrest-server.service"
 SERVER_UNIT = f"{UNITS}/{SERVER}"
+RECEIVED = f"{SOCKET_DIR}/pgha-received"
 TEST_REPOSITORIES = "/usr/local/bin/pgha-test-repositories"
 
 
@@ -281,6 +291,11 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
             path = push_configs(node.cluster)[number - 1]
             mode = "600" if node.takes_backups else "640"  # see `private`
             desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
+    mark = files.render(
+        "pgbackrest/pgha-mark-received.j2",
+        bin=re.sub(r"\d+", "$(cat PG_VERSION)", node.platform.postgresql_bin),  # for upgrades
+        received=RECEIVED,
+    )
     script = files.render(
         "pgbackrest/pgha-pgbackrest-push.j2",
         stanza=node.cluster.stanza,
@@ -289,8 +304,10 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
         claim=claim.script(node.cluster),
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         socket_dir=SOCKET_DIR,
+        mark_received=MARK_RECEIVED,
+        received=RECEIVED,
     )
-    return [*desired, File(ARCHIVE_PUSH, script, mode="755")]
+    return [*desired, File(MARK_RECEIVED, mark, mode="755"), File(ARCHIVE_PUSH, script, mode="755")]
 
 
 def _server_unit(node: Node) -> list[File]:

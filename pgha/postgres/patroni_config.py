@@ -10,7 +10,7 @@ from typing import Any
 
 from agents.site_guard.protocol import KEY, STANDBY
 from pgha import sites
-from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, Cluster
+from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, MARK_RECEIVED, Cluster
 from pgha.settings.parameters import needed_senders
 from pgha.systems import extensions, sizing
 from pgha.tls import ServiceIdentity
@@ -21,6 +21,8 @@ NO_LAG_LIMIT = 2**62
 # The watchdog resets the primary's host this many seconds before its leader lock expires. Patroni's
 # default of 5 leaves failsafe mode only 2 s when etcd hangs: see pgha/settings/profiles.py.
 WATCHDOG_MARGIN = 2
+# The archive backlog that `pgha check` accepts by default, and Patroni's own wal_keep_size.
+KEPT_WAL_MIB, LEAST_KEPT_WAL_MIB = 512, 128
 
 # quorum: replicas confirm each commit. Without a replica, the primary continues alone.
 # strict: the same, but without a replica, commits wait.
@@ -64,7 +66,11 @@ def dynamic_configuration(cluster: Cluster) -> dict[str, Any]:
         "postgresql": {
             "use_pg_rewind": True,
             "use_slots": True,
-            "recovery_conf": {"restore_command": f'{ARCHIVE_GET} %f "%p"'},
+            "recovery_conf": {
+                "restore_command": f'{ARCHIVE_GET} %f "%p"',
+                # A status above 125 would end the promotion, as on a host that lacks the script.
+                "recovery_end_command": f"{MARK_RECEIVED} || exit 1",
+            },
             "parameters": parameters(cluster),
         },
     }
@@ -109,6 +115,7 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         "archive_command": f'{ARCHIVE_PUSH} "%p"',
         # A slot retains no more WAL than this. A replica that needs more reads it from the archive.
         "max_slot_wal_keep_size": f"{cluster.postgresql.max_slot_wal_keep_mib}MB",
+        "wal_keep_size": f"{_kept_wal_mib(cluster)}MB",
         # When VACUUM returns the empty end of a table to the file system, it locks the table on the
         # replicas, too, and PostgreSQL cancels longer queries there. 18 added this parameter.
         **({"vacuum_truncate": "off"} if cluster.postgresql.version >= 18 else {}),
@@ -129,6 +136,16 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         **settings,
         **_extension_parameters(cluster),
     }
+
+
+def _kept_wal_mib(cluster: Cluster) -> int:
+    """Return how much WAL a replica keeps, so that it can archive the backlog of a lost primary.
+
+    Settings that allow less WAL may be meant for a small disk, so they limit this, too.
+    """
+    settings = cluster.postgresql
+    max_wal_mib = sizing.kilobytes(settings.parameters.get("max_wal_size", "1GB"), 1024) >> 10
+    return max(LEAST_KEPT_WAL_MIB, min(KEPT_WAL_MIB, max_wal_mib, settings.max_slot_wal_keep_mib))
 
 
 def _extension_parameters(cluster: Cluster) -> dict[str, Any]:

@@ -11,15 +11,17 @@ from tests.e2e.support.backups import (
     PGBACKREST,
     archive_wal,
     info,
+    is_archived,
     switch_wal,
     wait_until_archived,
 )
-from tests.e2e.support.checks import verify
+from tests.e2e.support.checks import broken, verify
 from tests.e2e.support.restores import writing
 from tests.e2e.support.upgrading import pgha, start_pgha
 
 pytestmark = [pytest.mark.backup, pytest.mark.long]
 FULL, DIFF = "pgbackrest-backup@full.service", "pgbackrest-backup@diff.service"
+ARCHIVE_CHECK = "pgha-check@archive.service"
 OUTAGE_SECONDS = 135.0  # longer than each timeout in pgBackRest's configuration
 REPOSITORY = "/data/pgbackrest"
 # Copying it takes half a minute on the smallest machine, long enough for a fault in between.
@@ -135,19 +137,56 @@ def test_an_upgrade_waits_for_a_backup(cluster: None, big_table: None) -> None:
     during_a_backup(upgrade)
 
 
-def test_the_primary_host_is_killed_before_it_has_archived_all_wal(intact_backups: None) -> None:
-    lost, repository = bed.primary(), bed.HOSTS["pgbackrest"].container
-    bed.docker("kill", "-s", "KILL", repository)
-    try:
-        segments = [switch_wal() for _ in range(3)]
-        bed.docker("kill", "-s", "KILL", bed.container(lost))
-    finally:
-        bed.docker("start", repository)
+@pytest.mark.parametrize("is_repository_down", [False, True])
+def test_the_primary_host_is_killed_before_it_has_archived_all_wal(
+    cluster: None, is_repository_down: bool
+) -> None:
+    """Neither a restartpoint before the promotion nor a checkpoint after it removes the backlog."""
+    lost, repository = bed.primary(), bed.container("pgbackrest")
+    archive_wal()
+    bed.on(lost, "pkill -STOP -u postgres -f '^postgres: .*archiver'")
+    backlog = [switch_wal() for _ in range(20)]
+    bed.sql(lost, "CHECKPOINT; SELECT pg_logical_emit_message(true, 'test', 'replicated')")
+    for node in bed.NODES:
+        bed.sql(node, "CHECKPOINT")
+    assert not is_archived(backlog[0])
+    down = [bed.container(lost), *([repository] if is_repository_down else [])]
+    bed.docker("kill", "-s", "KILL", *down)
     try:
         bed.wait_until("a failover", lambda: has_failed_over_from(lost), deadlines.FAILOVER)
-        wait_until_archived(segments)
+        later = [switch_wal() for _ in range(20)]  # wal_keep_size no longer covers the backlog
+        bed.sql(bed.primary(), "CHECKPOINT")
+        bed.docker("start", repository)
+        wait_until_archived(later[-1:])
+        wait_until_archived(backlog)
+        bed.on("pgbackrest", f"systemctl start {ARCHIVE_CHECK}")
     finally:
-        bed.docker("start", bed.container(lost))
+        bed.docker("start", *down)
+
+
+def test_a_switchover_does_not_push_archived_wal_again(cluster: None) -> None:
+    for _ in range(5):
+        switch_wal()
+    archive_wal()
+    pgha("switchover", "--yes")
+    archive_wal()
+    marked = bed.on(bed.primary(), "cat /run/postgresql/pgha-received").split()
+    log = bed.on(bed.primary(), "cat /var/log/pgbackrest/pgha-archive-push-async.log")
+    # The old primary may have been ended before it had archived the last two.
+    assert marked[1:-2]
+    assert not [segment for segment in marked[1:-2] if f"'{segment}' already exists" in log]
+
+
+def test_a_backup_starts_by_itself_after_a_gap(cluster: None) -> None:
+    segment, count = archive_wal(), len(info()["backup"])
+    archive_wal()
+    path = bed.on("pgbackrest", f"ls {REPOSITORY}/archive/pgha/*/*/{segment}-*")
+    with broken("pgbackrest", f"mv {path} /root/segment", f"mv /root/segment {path}"):
+        bed.on("pgbackrest", f"! systemctl start {ARCHIVE_CHECK}")
+        bed.wait_until("a backup", lambda: len(info()["backup"]) > count, deadlines.INSTALL)
+        bed.wait_until("its end", lambda: state(DIFF) == "inactive", deadlines.COMMAND)
+        bed.on("pgbackrest", f"systemctl start {ARCHIVE_CHECK}")
+        assert state(DIFF) == "inactive"
 
 
 def test_a_push_that_never_ends_gives_up_the_lock_of_the_archive(cluster: None) -> None:

@@ -167,6 +167,20 @@ def test_dynamic_configuration(cluster: Cluster) -> None:
 
 
 @pytest.mark.parametrize(
+    ("settings", "kept"),
+    [
+        ({}, f"{DEFAULTS['verify_max_archive_backlog_mib']}MB"),
+        ({"postgresql_parameters": {"max_wal_size": 256}}, "256MB"),
+        ({"postgresql_max_slot_wal_keep_mib": 64}, "128MB"),
+        ({"postgresql_parameters": {"wal_keep_size": "2GB"}}, "2GB"),
+    ],
+)
+def test_replicas_keep_the_accepted_archive_backlog(settings: dict[str, Any], kept: str) -> None:
+    config = dynamic_configuration(cluster_with(**settings))
+    assert config["postgresql"]["parameters"]["wal_keep_size"] == kept
+
+
+@pytest.mark.parametrize(
     ("durability", "mode", "strict", "start_timeout"),
     [("quorum", "quorum", False, 0), ("strict", "quorum", True, 0), ("async", False, False, 60)],
 )

@@ -15,7 +15,7 @@ from operations.checks import site as check
 from operations.checks.result import Readings
 from operations.pgbackrest import hosts
 from pgha import sites
-from pgha.cluster import ARCHIVE_PUSH
+from pgha.cluster import ARCHIVE_PUSH, MARK_RECEIVED
 from pgha.errors import ClusterError
 from pgha.postgres import access, patroni_config, pools
 from pgha.secrets import PASSWORDS, rotate
@@ -93,6 +93,7 @@ def archived(tmp_path: Path, slot: str = "pgha_site") -> str:
     """Run archive_command at a following site, and return the arguments of pgBackRest."""
     case = {"cluster": {"cluster_standby": "../lyon"}, "facts": BARE}
     script = harness.run(hosts.configure_database_host, case).files[ARCHIVE_PUSH]
+    script = script.replace(MARK_RECEIVED, "echo marked >>pushed")
     (tmp_path / "push").write_text(script.replace("/run/postgresql", str(tmp_path)))
     (tmp_path / "standby.signal").touch()
     (tmp_path / "postgresql.conf").write_text(f"primary_slot_name = '{slot}'\n")
@@ -110,15 +111,13 @@ def test_only_the_leader_of_a_following_site_archives(tmp_path: Path, slot, push
 
 
 def test_the_leader_archives_what_pg_rewind_has_copied(tmp_path: Path):
-    copied, start = "0000000D0000000000000020", tmp_path / "postmaster.opts"
-    (tmp_path / "pg_wal" / "archive_status").mkdir(parents=True)
+    start = tmp_path / "postmaster.opts"
     start.touch()
     os.utime(start, (0, 0))
-    archived(tmp_path)
-    (tmp_path / "pg_wal" / "archive_status" / f"{copied}.done").touch()
-    assert copied not in archived(tmp_path)
-    start.touch()
-    assert copied in archived(tmp_path)
+    assert "marked" in archived(tmp_path)
+    assert "marked" not in archived(tmp_path)
+    os.utime(start, (2**31, 2**31))
+    assert "marked" in archived(tmp_path)
 
 
 def trusting(role, ca, **options):

@@ -18,28 +18,30 @@ if [ "$3" = archive-get ]; then
     ! echo "$call" | grep -qf refused || exit 103
     exec grep -q "$4" histories
 fi
+case $call in *repo-ls*)
+    ! echo "$call" | grep -qf refused || exit 103
+    case $call in */18-2/*) exec cat "listing-$number" ;; *) exec printf '18-2\n17-1\n' ;; esac
+esac
 if rm "locked-$number" 2>/dev/null; then
     echo "repo1: [LockAcquireError] unable to acquire lock on file '/tmp/pgha-archive-1.lock'"
     exit 103
 fi
 ! echo "$call" | grep -qf refused || { cat error 2>/dev/null; exit 45; }
-! echo "$call" | grep -qf archived || echo "WAL file already exists in the archive"
 """
 CONTROL_DATA = """#!/bin/sh
 echo "Latest checkpoint's TimeLineID:       5"
-echo "Bytes per WAL segment:                16777216"
+echo "Min recovery ending loc's timeline:   6"
 """
-# Timeline 2 ended in segment 5, and timeline 4 at the end of segment 7.
-HISTORY = "2\t0/50000C8\tno recovery target specified\n\n4\t0/8000000\tno recovery target\n"
 CONFLICT = "WAL file exists in the repo1 archive with a different checksum"
-RECEIVED = [f"0000000100000000000000{number:02X}" for number in range(0xE7, 0xF1)]
 READY = ["000000010000000000000004", "000000010000000000000005", "00000001000000000000000A"]
+LISTED = [f"{name}-{'a' * 40}.zst" for name in READY]
 
 
 @pytest.fixture
 def data(tmp_path: Path) -> Path:
-    """A data directory with three segments to archive, and ten that count as archived."""
+    """A data directory with three segments to archive."""
     programs = {"pgbackrest": PGBACKREST, "pg_controldata": CONTROL_DATA, "sleep": "#!/bin/sh"}
+    programs["mark-received"] = "#!/bin/sh\necho 0 mark-received >>calls"
     for name, script in programs.items():
         (tmp_path / name).write_text(script)
         (tmp_path / name).chmod(0o755)
@@ -47,9 +49,6 @@ def data(tmp_path: Path) -> Path:
     status.mkdir(parents=True)
     for name in READY:
         (status / f"{name}.ready").touch()
-    for name in (*RECEIVED, "00000001.history", f"{RECEIVED[-1]}.00000028.backup"):
-        (status / f"{name}.done").touch()
-    (tmp_path / "archived").write_text("pg_wal/")
     return tmp_path
 
 
@@ -67,6 +66,8 @@ def push(
         claim="",
         controldata="pg_controldata",
         socket_dir=data,
+        mark_received="mark-received",
+        received=data / "received",
     )
     done = subprocess.run(
         ["/bin/sh", "-c", script, "push", wal], cwd=data, timeout=30,
@@ -119,24 +120,33 @@ def test_a_segment_does_not_wait_for_a_queue_that_has_stopped(data: Path) -> Non
     assert f"2 --no-archive-async pg_wal/{READY[0]}" in calls
 
 
-def test_a_new_primary_pushes_the_wal_it_received(data: Path) -> None:
-    """The old primary may be lost together with segments that it had not archived."""
-    status, calls = push(data, "^2", "pg_wal/00000002.history")
-    names = ["00000002.history", *RECEIVED[:-9:-1]]
-    pushed = [f"--no-archive-async pg_wal/{name}" for name in names]
-    newest = f"pg_wal/{READY[-1]}"
-    assert status == 1
-    assert calls == [
-        *(f"1 {call}" for call in (*pushed, newest)),
-        f"2 {pushed[0]}",
-        *(f"3 {call}" for call in (*pushed, newest)),
-    ]
+def test_a_history_bypasses_the_queue(data: Path) -> None:
+    calls = [f"{number} --no-archive-async pg_wal/00000002.history" for number in (1, 2, 3)]
+    assert push(data, "", "pg_wal/00000002.history") == (0, calls)
 
 
-def test_a_new_primary_pushes_all_that_the_lost_one_had_not_archived(data: Path) -> None:
-    (data / "archived").write_text(RECEIVED[0])
-    status, calls = push(data, "", "pg_wal/00000002.history")
-    assert (status, len(calls)) == (0, 3 * 11)
+@pytest.mark.parametrize(
+    ("listing", "refused", "released"),
+    [
+        (LISTED, "", READY[1:]),
+        (LISTED[2:], "", READY[2:]),
+        ([f"{LISTED[1]}.pgbackrest.tmp", LISTED[2].replace("-", ".partial-")], "", []),
+        (LISTED, "^2.*repo-ls", []),
+    ],
+)
+def test_received_segments_are_released_if_every_repository_has_them(
+    data: Path, listing: list[str], refused: str, released: list[str]
+) -> None:
+    (data / "received").write_text("\n".join(READY))
+    for number, names in enumerate((LISTED, listing, LISTED), 1):
+        (data / f"listing-{number}").write_text("\n".join(names))
+    assert push(data, refused)[0] == 0
+    assert sorted(path.stem for path in data.glob("pg_wal/archive_status/*.done")) == released
+
+
+def test_only_the_first_received_segment_lists_the_archive(data: Path) -> None:
+    (data / "received").write_text("\n".join(READY))
+    assert len(push(data, "", f"pg_wal/{READY[1]}")[1]) == 3
 
 
 def test_patroni_does_not_wait_for_an_unreachable_repository_with_each_segment(data: Path) -> None:
@@ -157,45 +167,20 @@ def test_a_refused_segment_does_not_keep_patroni_from_the_next_one(data: Path) -
     assert push(data, "", f"/data/pgdata/pg_wal/{READY[1]}")[0] == 0
 
 
-@pytest.mark.parametrize(("switch", "is_pushed"), [("0/F2000000", True), ("0/F10000C8", False)])
-def test_a_segment_that_ends_with_its_timeline_is_pushed(
-    switch: str, is_pushed: bool, data: Path
-) -> None:
-    """PostgreSQL does not mark it. One that is still incomplete must never get its final name."""
-    segment = "0000000100000000000000F1"
-    (data / f"pg_wal/{segment}").touch()
-    (data / "pg_wal/00000002.history").write_text(f"1\t{switch}\tno recovery target specified\n")
-    status, calls = push(data, "", "pg_wal/00000002.history")
-    assert status == 0
-    assert (f"1 --no-archive-async pg_wal/{segment}" in calls) == is_pushed
-
-
-def test_a_refused_received_segment_does_not_block_archiving(data: Path) -> None:
-    """The archive may have another version of it, and keeps its own."""
-    status, calls = push(data, RECEIVED[-1], "pg_wal/00000002.history")
-    assert (status, len(calls)) == (0, 3 * 9)
-
-
 @pytest.mark.parametrize(
     ("segment", "error", "status"),
     [
-        ("000000040000000000000008", CONFLICT, 0),
-        ("000000040000000000000007", CONFLICT, 1),
+        ("000000040000000000000007", CONFLICT, 0),
         ("000000020000000000000005.partial", CONFLICT, 0),
-        ("000000020000000000000004", CONFLICT, 1),
-        ("000000030000000000000001", CONFLICT, 0),
-        ("000000050000000000000009", CONFLICT, 1),
-        ("000000060000000000000009", CONFLICT, 1),  # promoted, but there was no checkpoint yet
+        ("000000050000000000000009", CONFLICT, 0),  # promoted, but there was no checkpoint yet
+        ("000000060000000000000009", CONFLICT, 1),
+        ("000000060000000000000008", CONFLICT, 0),  # received by the leader of a following site
         ("000000040000000000000008", "unable to connect", 1),
     ],
 )
-def test_only_wal_past_the_end_of_its_timeline_is_skipped(
-    data: Path, segment: str, error: str, status: int
-) -> None:
+def test_only_inherited_wal_is_skipped(data: Path, segment: str, error: str, status: int) -> None:
     """The archive keeps the version of the lost primary. Other conflicts need an administrator."""
-    (data / "pg_wal/00000005.history").write_text(HISTORY)
-    with (data / "pg_wal" / segment).open("wb") as file:
-        file.truncate(16 << 20)
+    (data / "received").write_text("000000060000000000000008\n")
     (data / "error").write_text(error)
     assert push(data, "^1", f"pg_wal/{segment}")[0] == status
 
@@ -248,5 +233,5 @@ def test_a_following_site_pushes_the_copied_histories_that_its_archive_lacks(dat
     status, calls = push(data, "^2 archive-get", site_slot="far")
     pushed = [call for call in calls if "--no-archive-async" in call and "history" in call]
     assert pushed == [f"{n} --no-archive-async {name}" for n in (1, 3) for name in names[::2]]
-    assert f"2 --no-archive-async pg_wal/{RECEIVED[-1]}" in calls, "a failed query leaves no gap"
+    assert "0 mark-received" in calls, "a failed query leaves no gap"
     assert status == 0

@@ -63,3 +63,12 @@ def test_a_shutdown_does_not_wait_for_the_primary(host):
 
 def test_a_history_is_pushed_at_once(host):
     assert push(host, "00000002.history") == (0, 1)
+
+
+@pytest.mark.parametrize(
+    ("history", "status"), [("1\t0/40000C8", 0), ("1\t0/5000000", 1), ("2\t0/9000000", 0)]
+)
+def test_a_segment_past_the_end_of_its_timeline_is_not_awaited(host, history, status):
+    os.truncate(host.path(f"pg_wal/{SEGMENT}"), 16 << 20)
+    host.write("pg_wal/00000003.history", f"{history}\tno recovery target specified\n")
+    assert push(host) == (status, 0)

@@ -49,7 +49,7 @@ def request(script: Path, role: str, command: str | None) -> tuple[int, str]:
     ("role", "command"),
     [
         *(("database", f"{DATABASE} {name}:remote") for name in
-          ("archive-get", "archive-push", "check", "info", "restore")),
+          ("archive-get", "archive-push", "check", "info", "repo-ls", "restore")),
         *(("repository", f"{REPOSITORY} {name}:remote") for name in
           ("backup", "check", "stanza-create", "stanza-upgrade", "stanza-delete")),
         ("database", f"/usr/bin/{DATABASE} --archive-async archive-push:remote"),

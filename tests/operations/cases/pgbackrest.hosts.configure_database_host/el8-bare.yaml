@@ -8,4 +8,5 @@ commands:
 - write /usr/local/bin/pgha-archive-get root:root 755
 - write /usr/local/bin/pgha-timelines root:root 755
 - write /usr/local/bin/pgha-create-replica root:root 755
+- write /usr/local/bin/pgha-mark-received root:root 755
 - write /usr/local/bin/pgha-pgbackrest-push root:root 755

@@ -8,6 +8,7 @@ commands:
 - write /usr/local/bin/pgha-archive-get root:root 755
 - write /usr/local/bin/pgha-timelines root:root 755
 - write /usr/local/bin/pgha-create-replica root:root 755
+- write /usr/local/bin/pgha-mark-received root:root 755
 - write /usr/local/bin/pgha-pgbackrest-push root:root 755
 - command: write /etc/systemd/system/pgbackrest-server.service root:root 644
   stdin_has: [ExecStart=/usr/bin/pgbackrest server, NoNewPrivileges=true]

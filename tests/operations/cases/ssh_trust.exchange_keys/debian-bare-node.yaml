@@ -12,7 +12,7 @@ commands:
 - command: write /usr/local/sbin/pgha-ssh-filter root:root 755
   stdin_has:
   - "repository) side=pg commands='backup check stanza-create stanza-upgrade stanza-delete' ;;"
-  - "database) side=repo commands='archive-get archive-push check info restore' ;;"
+  - "database) side=repo commands='archive-get archive-push check info repo-ls restore' ;;"
 - command: write /etc/ssh/ssh_config.d/10-pgha.conf root:root 644 if ssh -G -F {} localhost >/dev/null
   stdin_has:
   - |
