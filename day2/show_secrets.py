@@ -29,6 +29,6 @@ if run.first_of(inventory):
     if name in secrets.roles and isinstance(roles, dict) and name not in roles:
         tell(
             f"Warning: {name} is not in postgresql_roles. A role that was deleted there cannot log"
-            " in, and gets this password back if you add it again."
+            " in, and gets this password if you add it again."
         )
     click.echo(text, nl=False)

@@ -73,6 +73,8 @@ def secrets_to_deploy() -> list[Secrets]:
     passwords = options.rotate if is_writable else None
     roles = run.cluster().password_roles if run.includes_phase("patroni") else ()
     shared = _with_shared_passwords(current) if roles else current
+    if passwords == "all":  # otherwise, a deleted role would return with a stolen password
+        roles += tuple(name for name in current.roles if name not in run.cluster().postgresql.roles)
     steps = secret_values.to_deploy(shared, roles, passwords, options.ca, _new_ca)
     if is_writable:
         return steps

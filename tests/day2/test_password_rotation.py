@@ -46,6 +46,14 @@ def test_changes_every_password_and_prints_none(secrets_file: Path) -> None:
     assert "if this run is interrupted" in run.output
 
 
+def test_changes_the_password_of_a_deleted_role(secrets_file: Path) -> None:
+    roles, databases = 'postgresql_roles={"shop": {}}', 'postgresql_databases={"shop": {}}'
+    run = rotate("--data", roles, "--data", databases, secrets=secrets_file)
+    assert run.code == 0, run.stderr
+    assert read_file(secrets_file).role("app") != APP_PASSWORD
+    assert "log in as app" not in run.output
+
+
 def test_changes_only_the_selected_passwords(secrets_file: Path) -> None:
     assert rotate("--data", "secrets=app", secrets=secrets_file).code == 0
     new = read_file(secrets_file)
