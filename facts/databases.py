@@ -10,6 +10,7 @@ from typing_extensions import override
 from facts import Fact
 from facts.each_database import reading_psql
 from facts.postgresql import Query
+from facts.unfinished import IMPORTS
 from pgha.databases.deleted_roles import IS_SESSION, Access
 from pgha.databases.privileges import Grant
 from pgha.databases.server_state import ServerState
@@ -161,17 +162,22 @@ class ServerObjects(Fact[ServerState | None]):
 
 
 class RoleAccess(Query[Access | None]):
-    """Return what some roles have on this member."""
+    """Return the logins, sessions, memberships and property of `roles` on this member."""
 
     query = f"""
 WITH named AS (SELECT * FROM pg_roles WHERE rolname = ANY (string_to_array(:'roles', ',')))
 SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'logins', ARRAY(SELECT rolname FROM named WHERE rolcanlogin ORDER BY 1),
+    'locked', ARRAY(SELECT rolname FROM named WHERE NOT rolcanlogin ORDER BY 1),
     'connected', ARRAY(SELECT DISTINCT rolname FROM named JOIN pg_stat_activity ON usesysid = oid
                        WHERE {IS_SESSION} ORDER BY 1),
     'databases', (SELECT coalesce(json_object_agg(datname, rolname), '{{}}')
                   FROM pg_database JOIN named ON named.oid = datdba),
+    'subscriptions', ARRAY(
+        SELECT json_build_array(subname, datname, rolname)
+        FROM pg_subscription JOIN named ON named.oid = subowner
+        JOIN pg_database d ON d.oid = subdbid WHERE subenabled ORDER BY datname, subname),
     'memberships', ARRAY(
         SELECT json_build_object(
             'group', pg_get_userbyid(roleid),
@@ -187,6 +193,15 @@ SELECT json_build_object(
     @override
     def command(self, psql: str, port: int, roles: Sequence[str] = ()) -> StringCommand:
         return self.psql(psql, port, roles=",".join(roles))
+
+
+class ImportRoles(Query[list[str] | None]):
+    """Return the roles that unfinished imports use for their way back."""
+
+    # The last result counts. Before the first import, the table does not exist.
+    query = f"""
+SELECT '[]'; SELECT to_json(ARRAY(SELECT state->>'name' FROM {IMPORTS}))
+"""  # noqa: S608
 
 
 class StatementError(Fact[Cause]):

@@ -6,7 +6,7 @@ from typing import Any
 from pyinfra import host
 from pyinfra import state as pyinfra_state
 
-from facts.databases import ServerObjects, StatementError
+from facts.databases import ImportRoles, ServerObjects, StatementError
 from operations import Commands, operation, pools, postgresql, record, run
 from operations.util.reading import read
 from operations.util.run_state import per_run
@@ -20,7 +20,7 @@ from pgha.errors import ClusterError
 from pgha.postgres import patroni_config, session
 from pgha.secrets import Secrets
 from pgha.settings.databases import Objects, absent, present
-from pgha.sql import SHARED, Statement
+from pgha.sql import IMPORT_PREFIX, SHARED, Statement
 from pgha.systems import extensions
 from pgha.tasks import option
 from pgha.text import printable, some
@@ -135,7 +135,13 @@ def excess_access(node: Node) -> list[excess.Excess]:
     wanted = _wanted(node)
     schemas = databases.schemas_to_read(wanted, _applied(node))
     state = read(ServerObjects, **node.server, schemas=schemas)  # `apply` has just read it
-    return [*excess.find(wanted, state)] if state else []
+    if state is None:
+        return []
+    # A deploy ends the login of a deleted role, and `pgha import --finish` drops its own role.
+    exempt = [*deleted_roles.known(each.settings for each in record.applied.values())]
+    if any(name.startswith(IMPORT_PREFIX) for name in state["roles"]):
+        exempt += read(ImportRoles, **node.server) or []
+    return [*excess.find(wanted, state, exempt)]
 
 
 def _wanted(node: Node) -> Objects:

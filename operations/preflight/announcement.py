@@ -103,7 +103,8 @@ def announce(node: Node) -> None:
     if ends_sessions(groups) or node.cluster.pgbackrest.transport == "tls":
         with report_errors():
             backup.announce(survey().work)
-    _ask(groups, [name for name in replaced_passwords(*secrets[:2]) if name in secrets[0].roles])
+    roles = node.cluster.password_roles
+    _ask(groups, [name for name in replaced_passwords(*secrets[:2]) if name in roles])
 
 
 def _rare_backups(cluster: Cluster) -> list[str]:
@@ -160,6 +161,8 @@ def _ask(groups: Mapping[str, list[str]], roles: list[str]) -> None:
         # The settings of a colleague may be older than those that the cluster has.
         if deleted_roles.ENDS in groups:
             warn(f"This deploy ends the access of {groups[deleted_roles.ENDS][0]}")
+        if deleted_roles.REJECTS in groups:
+            warn(f"Dedicated replicas will reject {groups[deleted_roles.REJECTS][0]}")
         if deleted_roles.RETURNS in groups:
             warn(f"This deploy restores the access of {groups[deleted_roles.RETURNS][0]}")
         if LOCKS_OUT in groups:

@@ -9,18 +9,57 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, TypedDict
 
 from pgha.errors import ClusterError
-from pgha.settings.databases import Objects
-from pgha.sql import array, name_of
-from pgha.text import some
+from pgha.settings.databases import Objects, absent
+from pgha.sql import array, literal, name_of
+from pgha.text import printable, some
 
 # This is a key among the recorded settings, since earlier releases cannot read a record with
 # another field. They would not see that they are too old for the cluster.
 FORMER = "former_roles"
 ROLES = "postgresql_roles"
-# The workers of a role's subscriptions are no sessions, and PostgreSQL would start them again.
+# Background workers are not sessions. Those of a subscription or of a job scheduler cannot start
+# again after NOLOGIN.
 IS_SESSION = "backend_type IN ('client backend', 'walsender')"
 SUPERUSER = "postgres"
 OPTIONS = ("admin", "inherit", "set")
+TRIES, LOCK_TIMEOUT = 5, "2s"
+# The transactions that have changed a role or a membership, and are still open.
+_BLOCKERS = """
+SELECT string_agg(DISTINCT coalesce(
+    'process ' || held.pid, 'prepared transaction ' || quote_literal(gid)), ', ')
+FROM pg_locks held JOIN pg_locks own USING (virtualtransaction)
+LEFT JOIN pg_prepared_xacts ON transaction = own.transactionid
+WHERE held.relation IN ('pg_authid'::regclass, 'pg_auth_members'::regclass)
+AND held.granted AND held.mode <> 'AccessShareLock'
+"""
+# Any role can block its own NOLOGIN with an open ALTER ROLE, so each try first ends the sessions.
+# It does not wait for that, which would give them time to reconnect. If the blocker commits, the
+# error is not a lock timeout but "tuple concurrently updated".
+_TRY_EACH = """
+DECLARE step text; problem text; problems text[];
+BEGIN
+    FOREACH step IN ARRAY {steps} LOOP
+        FOR try IN 1..{tries} LOOP
+            PERFORM pg_terminate_backend(pid) {sessions};
+            BEGIN
+                EXECUTE step;
+                problem := NULL;
+            EXCEPTION WHEN OTHERS THEN
+                problem := format('could not run "%s": %s', step, SQLERRM);
+            END;
+            COMMIT;
+            EXIT WHEN problem IS NULL;
+        END LOOP;
+        problems := array_remove(problems || problem, NULL);
+    END LOOP;
+    PERFORM pg_terminate_backend(pid, 5000) {sessions};
+    IF cardinality(problems) > 0 THEN
+        RAISE '%', array_to_string(problems, '; ') USING HINT = coalesce(
+            'Open changes of roles: ' || ({blockers}) || '. End them with pg_terminate_backend()'
+            || ' or ROLLBACK PREPARED, then run this again.', 'Run this again.');
+    END IF;
+END
+"""
 
 Settings = Mapping[str, Any]
 
@@ -38,17 +77,21 @@ class Membership(TypedDict):
 
 
 class Access(TypedDict):
-    """What some roles have on one member.
+    """What the roles that were deleted, or are added again, have on one member.
 
-    + logins, connected: those that can log in, and those that have a session
+    + logins, locked: those that can log in, and those that exist but cannot
+    + connected: those that have a session
     + databases: the owner of each database that belongs to one of them
+    + subscriptions: name, database and owner of each enabled one that belongs to one of them
     + memberships: in each group that one of them is a member of
     """
 
     in_recovery: bool
     logins: list[str]
+    locked: list[str]
     connected: list[str]
     databases: dict[str, str]
+    subscriptions: list[list[str]]
     memberships: list[Membership]
 
 
@@ -57,7 +100,7 @@ def known(records: Iterable[Settings]) -> dict[str, Any]:
     entries: dict[str, Any] = {}
     for settings in records:
         entries = {**settings.get(FORMER, {}), **settings.get(ROLES, {}), **entries}
-    return {name: entry for name, entry in entries.items() if entry.get("state") != "absent"}
+    return entries
 
 
 def remembered(new: Settings, records: Iterable[Settings]) -> dict[str, Any]:
@@ -69,14 +112,22 @@ def remembered(new: Settings, records: Iterable[Settings]) -> dict[str, Any]:
 
 
 def require_no_owner(wanted: Objects, access: Access) -> None:
-    """Refuse (ClusterError) to lock out the owner of a database, unless the settings replace it."""
+    """Refuse (ClusterError) to lock out a role that will still own a database or subscription."""
     for role, databases in owners(wanted, access).items():
         raise ClusterError(
             f"the role {role} is missing in postgresql_roles, but owns the"
             f" database{'s' if databases[1:] else ''} {some(databases)}",
             f'Add "{role}" again: this setting replaces its default. To end the role\'s access,'
-            ' name another owner in postgresql_databases, or give the role "login": False.',
+            " name another owner in postgresql_databases, or drop the database.",
         )
+    for name, database, role in access["subscriptions"]:
+        if database not in absent(wanted.databases):
+            raise ClusterError(
+                f"cannot end the access of {role}: it owns the subscription {printable(name)} in"
+                f" the database {printable(database)}, which would stop",
+                "Keep the role in postgresql_roles, or use ALTER SUBSCRIPTION to give the"
+                " subscription another owner or to disable it.",
+            )
 
 
 def owners(wanted: Objects, access: Access) -> dict[str, list[str]]:
@@ -94,16 +145,29 @@ def with_access(names: Iterable[str], access: Access) -> list[str]:
     return sorted({*access["logins"], *access["connected"], *members}.intersection(names))
 
 
-def revoke(names: Collection[str], access: Access) -> list[str]:
-    """Return the statements that take the login and all memberships from some roles."""
-    statements = [f"ALTER ROLE {name_of(n)} NOLOGIN;" for n in access["logins"] if n in names]
-    statements += _keep_granted(names, access["memberships"])
+def revoke(names: Collection[str], access: Access) -> list[list[str]]:
+    """Return the transactions that take the login and all memberships from the roles in `names`.
+
+    Each login has its own, so that a role that is blocked does not keep the others' access.
+    """
+    logins = [[f"ALTER ROLE {name_of(n)} NOLOGIN;"] for n in access["logins"] if n in names]
+    statements = [*_keep_granted(names, access["memberships"])]
     for each in access["memberships"]:
         if each["member"] in names:
             by = f" GRANTED BY {name_of(each['grantor'])}" if each["grantor"] else ""
             group, member = name_of(each["group"]), name_of(each["member"])
             statements.append(f"REVOKE {group} FROM {member}{by} CASCADE;")
-    return statements
+    return [*logins, statements] if statements else logins
+
+
+def script(names: Collection[str], transactions: Iterable[list[str]]) -> list[str]:
+    """Return SQL that tries each transaction a few times, and ends the sessions of `names`.
+
+    It fails at its end if a transaction has not succeeded, and names the blockers.
+    """
+    steps = array(" ".join(statements) for statements in transactions)
+    code = _TRY_EACH.format(steps=steps, tries=TRIES, sessions=_sessions(names), blockers=_BLOCKERS)
+    return [f"SET lock_timeout = '{LOCK_TIMEOUT}';", f"DO {literal(code)};"]
 
 
 def _keep_granted(names: Collection[str], memberships: Collection[Membership]) -> Iterator[str]:
@@ -127,14 +191,15 @@ def _keep_granted(names: Collection[str], memberships: Collection[Membership]) -
 
 
 def end_sessions(names: Iterable[str]) -> str:
-    """Return the statement that ends the sessions of some roles, and waits for each one."""
-    return (
-        "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity"  # noqa: S608
-        f" WHERE usename = ANY ({array(names)}) AND {IS_SESSION};"
-    )
+    """Return the statement that ends the sessions of the roles in `names`, and waits for each."""
+    return f"SELECT pg_terminate_backend(pid, 5000) {_sessions(names)};"
+
+
+def _sessions(names: Iterable[str]) -> str:
+    return f"FROM pg_stat_activity WHERE usename = ANY ({array(names)}) AND {IS_SESSION}"
 
 
 def rejections(names: Iterable[str]) -> list[str]:
-    """Return the lines of pg_hba.conf that refuse some roles."""
+    """Return the lines of pg_hba.conf that reject the roles in `names`."""
     places = ("local all {} reject", "host all {} all reject")
     return [place.format(name_of(name)) for name in names for place in places]

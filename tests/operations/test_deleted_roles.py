@@ -7,11 +7,12 @@ from typing import Any
 import psycopg
 import pytest
 
-from facts.databases import RoleAccess, ServerObjects
+from facts.databases import ImportRoles, RoleAccess, ServerObjects
 from operations import record as recording
 from operations.postgresql import databases
 from operations.postgresql import deleted_roles as steps
-from operations.postgresql.deleted_roles import ENDS, POSTPONES, RETURNS
+from operations.postgresql.deleted_roles import ENDS, POSTPONES, REJECTS, RETURNS
+from operations.sessions.importing.move import CREATE_TABLE, TABLE
 from pgha.cluster import Node
 from pgha.databases import deleted_roles, excess
 from pgha.databases.deleted_roles import FORMER, Access
@@ -24,6 +25,8 @@ from tests.support.local_facts import read
 from tests.support.local_postgres import Server, needs_postgres, running_server
 
 ALICE = {"app": {}, "alice": {"createdb": True}}
+ABSENT = {"app": {}, "alice": {"state": "absent"}}
+DELAYED = {"data": {"node3": {"replica_delay": "4h"}}}
 Deployed = Callable[..., None]
 
 
@@ -46,7 +49,10 @@ def deployed(monkeypatch: pytest.MonkeyPatch) -> Deployed:
 
 
 def access(**values: Any) -> Access:
-    nothing = Access(in_recovery=False, logins=[], connected=[], databases={}, memberships=[])
+    nothing = Access(
+        in_recovery=False, logins=[], locked=[], connected=[], databases={}, subscriptions=[],
+        memberships=[],
+    )  # fmt: skip
     return {**nothing, **values}  # type: ignore[typeddict-item]
 
 
@@ -57,7 +63,7 @@ def test_a_record_keeps_a_deleted_role_until_the_settings_name_it() -> None:
     assert FORMER not in settings(ALICE, ALICE)
     assert [*settings(ALICE, {"app": {}}, {"app": {}})[FORMER]] == ["alice"]
     assert FORMER not in settings(ALICE, {"app": {}}, ALICE)
-    assert FORMER not in settings(ALICE, {"app": {}, "alice": {"state": "absent"}}, {"app": {}})
+    assert [*settings(ALICE, ABSENT, {"app": {}})[FORMER]] == ["alice"]
 
 
 def written(operation: Callable[..., None], **case: Any) -> dict[str, Any]:
@@ -110,8 +116,23 @@ def test_the_plan_says_whether_the_access_ends(
 
 def test_the_plan_names_a_role_that_returns(deployed: Deployed) -> None:
     deployed(ALICE, {"app": {}})
-    plan = on_node1(steps.plan, {"RoleAccess": access()}, cluster={"postgresql_roles": ALICE})
-    assert plan == {RETURNS: ["alice"]}
+    cluster = {"postgresql_roles": ALICE}
+    locked = {"RoleAccess": access(locked=["alice"])}
+    assert on_node1(steps.plan, locked, cluster=cluster) == {RETURNS: ["alice"]}
+    never_created = {"RoleAccess": access()}
+    assert on_node1(steps.plan, never_created, cluster=cluster) == {}
+
+
+def test_the_plan_of_a_dedicated_replica_alone(deployed: Deployed) -> None:
+    def plan(**values: Any) -> Any:
+        peers = {"node3": {"RoleAccess": access(in_recovery=True, logins=["alice"], **values)}}
+        return on_node1(steps.plan, {}, cluster=DELAYED, active=["node3"], peers=peers)
+
+    deployed(ALICE)
+    assert plan() == {REJECTS: ["alice"]}
+    with pytest.raises(ClusterError, match="owns the database shop") as refusal:
+        plan(databases={"shop": "alice"})
+    assert "login" not in refusal.value.hint
 
 
 def test_an_owner_is_refused_unless_the_settings_replace_it(deployed: Deployed) -> None:
@@ -134,6 +155,43 @@ def test_a_restore_locks_out_only_what_deploys_have_locked_out(deployed: Deploye
     assert harness.run(steps.revoke, case).logs == ['ALTER ROLE "alice" NOLOGIN;']
 
 
+def test_a_restore_locks_out_an_absent_role(deployed: Deployed) -> None:
+    deployed(ALICE, {"app": {}}, ABSENT)
+    case = {"facts": {"RoleAccess": access(logins=["alice"])}, "arguments": {"is_restore": True}}
+    outcome = harness.run(steps.revoke, case | {"cluster": {"postgresql_roles": ABSENT}})
+    assert outcome.logs == ['ALTER ROLE "alice" NOLOGIN;']
+
+
+@pytest.mark.parametrize(
+    ("member", "logins", "ends_sessions", "disconnects"),
+    [
+        ("node2", ["alice"], False, False),
+        ("node2", [], True, True),
+        ("node3", ["alice"], True, False),
+    ],
+)
+def test_a_replica_alone_disconnects_only_a_role_that_it_refuses(
+    deployed: Deployed, member: str, logins: list[str], ends_sessions: bool, disconnects: bool
+) -> None:
+    deployed(ALICE)
+    facts = {"RoleAccess": access(in_recovery=True, logins=logins, connected=["alice"])}
+    peers = {"haproxy": {"PoolerRows": [{"user": "alice", "id": "7"}]}}
+    case = {"cluster": DELAYED, "host": member, "active": [member], "facts": facts, "peers": peers}
+    assert bool(harness.run(steps.end_sessions, case).commands) == ends_sessions
+    assert bool(harness.run(steps.disconnect_clients, case).commands) == disconnects
+
+
+def test_drift_exempts_only_deleted_roles_and_that_of_an_import(
+    deployed: Deployed, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delitem(fact_values.EXPAND, "ServerObjects")
+    deployed(ALICE)
+    names = ("alice", "pgha_import_1a2b", "pgha_import_other")
+    state = server_states.server({name: server_states.role(login=True) for name in names})
+    facts = {"ServerObjects": state, "ImportRoles": ["pgha_import_1a2b"]}
+    assert [each.role for each in on_node1(databases.excess_access, facts)] == ["pgha_import_other"]
+
+
 def test_a_replica_ends_sessions_after_it_has_replayed_nologin(
     deployed: Deployed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -144,7 +202,7 @@ def test_a_replica_ends_sessions_after_it_has_replayed_nologin(
     behind = access(in_recovery=True, logins=["alice"], connected=["alice"])
     outcome = harness.run(steps.end_sessions, {"host": "node2", "facts": {"RoleAccess": behind}})
     assert outcome.commands == []
-    assert "the end of the logins" in str(outcome.refusal)
+    assert "this replica to replay NOLOGIN" in str(outcome.refusal)
 
 
 def test_a_role_that_returns_gets_only_what_its_new_entry_says(
@@ -165,7 +223,7 @@ def test_a_role_that_returns_gets_only_what_its_new_entry_says(
 
 @pytest.fixture
 def server() -> Iterator[Server]:
-    with running_server("-c wal_level=logical") as running:
+    with running_server("-c wal_level=logical -c max_prepared_transactions=1") as running:
         yield running
 
 
@@ -178,6 +236,62 @@ def ask(server: Server, fact: Any, **arguments: Any) -> Any:
 def connect(server: Server, user: str, **options: Any) -> psycopg.Connection[Any]:
     place: dict[str, Any] = {"host": str(server.home), "port": server.port, "dbname": "postgres"}
     return psycopg.connect(user=user, autocommit=True, **place | options)
+
+
+def lock_out(server: Server, *names: str) -> None:
+    transactions = deleted_roles.revoke(names, ask(server, RoleAccess, roles=names))
+    script = deleted_roles.script(names, transactions)
+    server.sql("\n".join(["SET statement_timeout = '20s';", *script]))
+
+
+@needs_postgres
+def test_an_open_transaction_of_the_role_does_not_keep_its_login(server: Server) -> None:
+    server.sql("CREATE ROLE alice LOGIN")
+    with connect(server, "alice") as session:
+        session.execute("BEGIN; ALTER ROLE alice PASSWORD 'x'")
+        lock_out(server, "alice")
+        session.close()
+    assert ask(server, RoleAccess, roles=["alice"]) == access(locked=["alice"])
+
+
+@needs_postgres
+def test_a_blocker_is_named_and_other_roles_lose_their_access(
+    server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(deleted_roles, "LOCK_TIMEOUT", "50ms")
+    server.sql("CREATE ROLE alice LOGIN; CREATE ROLE bob LOGIN IN ROLE pg_monitor")
+    server.sql("BEGIN; ALTER ROLE alice PASSWORD 'x'; PREPARE TRANSACTION 'mine'", user="alice")
+    with pytest.raises(AssertionError, match=r"alice.*lock timeout\n.*prepared transaction 'mine'"):
+        lock_out(server, "alice", "bob")
+    assert ask(server, RoleAccess, roles=["bob"]) == access(locked=["bob"])
+    server.sql("ROLLBACK PREPARED 'mine'")
+    with connect(server, "postgres") as session:
+        session.execute("BEGIN; ALTER ROLE alice PASSWORD 'x'")
+        with pytest.raises(AssertionError, match=rf"roles: process {session.info.backend_pid}\."):
+            lock_out(server, "alice")
+
+
+@needs_postgres
+def test_the_owner_of_an_enabled_subscription_is_refused(server: Server) -> None:
+    def check() -> None:
+        wanted = server_states.page({"app": {}}, {})
+        deleted_roles.require_no_owner(wanted, ask(server, RoleAccess, roles=["alice"]))
+
+    server.sql(
+        f"""CREATE ROLE alice LOGIN SUPERUSER; SET ROLE alice; CREATE SUBSCRIPTION feed
+        CONNECTION 'host={server.home} port={server.port}' PUBLICATION p WITH (connect = false)"""
+    )
+    check()
+    server.sql("ALTER SUBSCRIPTION feed ENABLE")
+    with pytest.raises(ClusterError, match="owns the subscription feed in the database postgres"):
+        check()
+
+
+@needs_postgres
+def test_the_roles_of_imports_are_read_from_their_table(server: Server) -> None:
+    assert ask(server, ImportRoles) == []
+    server.sql(f"""{CREATE_TABLE}; INSERT INTO {TABLE} VALUES ('shop', '{{"name": "a"}}')""")
+    assert ask(server, ImportRoles) == ["a"]
 
 
 @needs_postgres
@@ -200,9 +314,8 @@ def test_a_role_loses_login_memberships_and_sessions_and_others_lose_nothing(
     ):
         before = ask(server, RoleAccess, roles=names)
         assert deleted_roles.with_access(names, before) == ["Jane@corp", "group"]
-        statements = [*deleted_roles.revoke(names, before), deleted_roles.end_sessions(names)]
-        server.sql("\n".join(statements))
-        assert ask(server, RoleAccess, roles=names) == access()
+        lock_out(server, *names)
+        assert ask(server, RoleAccess, roles=names) == access(locked=["Jane@corp", "group"])
         for connection in (session, stream):
             with pytest.raises(psycopg.OperationalError):
                 connection.execute("SHOW port")
@@ -217,7 +330,7 @@ def test_a_dedicated_replica_rejects_a_role_that_can_still_log_in(
     server: Server, deployed: Deployed
 ) -> None:
     deployed(ALICE)
-    cluster = cluster_with(data={"node3": {"replica_delay": "4h"}})
+    cluster = cluster_with(**DELAYED)
     nodes = (Node(cluster, host, harness.PLATFORMS["debian"]) for host in cluster.postgres_members)
     *usual, delayed = map(steps.rejections, nodes)
     assert not any(usual)
@@ -236,7 +349,7 @@ def test_drift_names_each_other_login_and_superuser_with_its_remedies(server: Se
 
     server.sql(
         """CREATE ROLE app LOGIN; CREATE ROLE replicator LOGIN; CREATE ROLE monitoring LOGIN;
-        CREATE ROLE team; CREATE ROLE pgha_import_1a2b LOGIN REPLICATION"""
+        CREATE ROLE team"""
     )
     assert found() == []
     server.sql(
@@ -250,7 +363,9 @@ def test_drift_names_each_other_login_and_superuser_with_its_remedies(server: Se
         ' To revoke it: ALTER ROLE "alice" NOLOGIN;'
     )
     assert (boss.access, reserved.access) == ("is a superuser", "can log in and is a superuser")
-    assert "give it a name" in reserved.declare
+    assert "declare" not in boss.text
+    assert boss in found(boss={"login": False})
+    assert "give it a name" in odd.declare
     assert odd.text.isprintable()
     assert alice not in found(alice={"keep_password": True})
     server.sql("".join(each.revoke for each in found()))
