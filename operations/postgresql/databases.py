@@ -140,7 +140,8 @@ def excess_access(node: Node) -> list[excess.Excess]:
     # A deploy ends the login of a deleted role, and `pgha import --finish` drops its own role.
     exempt = [*deleted_roles.known(each.settings for each in record.applied.values())]
     if any(name.startswith(IMPORT_PREFIX) for name in state["roles"]):
-        exempt += read(ImportRoles, **node.server) or []
+        importing = read(ImportRoles, **node.server)
+        exempt += importing or []
     return [*excess.find(wanted, state, exempt)]
 
 

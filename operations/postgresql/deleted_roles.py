@@ -14,9 +14,10 @@ from operations.util.reading import read, read_if_up
 from operations.util.run_state import per_run
 from operations.util.screen import say
 from operations.util.wait import look_at, wait_until
-from pgha.cluster import Host, Node
+from pgha.cluster import Node
 from pgha.databases import deleted_roles
 from pgha.databases.deleted_roles import FORMER, Access
+from pgha.hosts import Host
 from pgha.settings.databases import Objects, absent, present
 from pgha.text import every, printable
 
