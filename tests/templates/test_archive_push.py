@@ -121,6 +121,7 @@ def test_a_segment_does_not_wait_for_a_queue_that_has_stopped(data: Path) -> Non
 
 
 def test_a_history_bypasses_the_queue(data: Path) -> None:
+    (data / "pg_wal/00000002.history").write_text("1\t0/B000000\tx\n")
     calls = [f"{number} --no-archive-async pg_wal/00000002.history" for number in (1, 2, 3)]
     assert push(data, "", "pg_wal/00000002.history") == (0, calls)
 
@@ -235,3 +236,33 @@ def test_a_following_site_pushes_the_copied_histories_that_its_archive_lacks(dat
     assert pushed == [f"{n} --no-archive-async {name}" for n in (1, 3) for name in names[::2]]
     assert "0 mark-received" in calls, "a failed query leaves no gap"
     assert status == 0
+
+
+@pytest.mark.parametrize(("refused", "numbers"), [("", (1, 2, 3)), ("^2 archive-get", (1, 3))])
+def test_received_wal_gets_the_histories_that_follow_it(
+    data: Path, refused: str, numbers: tuple[int, ...]
+) -> None:
+    """A repository that was created on timeline 2 lacks its history. Timeline 4 is a stray one."""
+    *earlier, wal = (f"pg_wal/0000000{timeline}.history" for timeline in (2, 3, 4, 5))
+    for name in earlier:
+        (data / name).touch()
+    (data / wal).write_text("1\t0/B000000\tx\n\n2\t0/C000000\tx\n\n3\t0/D000000\tx\n")
+    (data / "histories").write_text("00000003.history")
+    status, calls = push(data, refused, wal)
+    pushed = [call for call in calls if "--no-archive-async" in call and wal not in call]
+    assert (status, pushed) == (0, [f"{n} --no-archive-async {earlier[0]}" for n in numbers])
+
+
+def test_an_inherited_conflict_stops_no_repository_while_another_is_down(data: Path) -> None:
+    (data / "listing-1").write_text("\n".join(LISTED[:2]))
+    status, calls = push(data, "^[23]\n^1 pg_wal", "pg_wal/00000006.history")
+    pushed = [call for call in calls if "--no-archive-async" in call and "history" not in call]
+    assert (status, pushed) == (1, [f"1 --no-archive-async pg_wal/{READY[2]}"])
+    assert len(list(data.glob("pg_wal/archive_status/*.ready"))) == len(READY)
+    assert (data / "pgha-archive-partly").exists()
+
+
+def test_a_skipped_segment_is_logged(data: Path, capfd: pytest.CaptureFixture[str]) -> None:
+    (data / "error").write_text(CONFLICT)
+    push(data, "^2")
+    assert f"WARNING: skipped pg_wal/{READY[0]} " in capfd.readouterr().err

@@ -87,6 +87,12 @@ def test_only_an_old_backlog_looks_old(host):
     assert host.path(f"{STATUS}/{received}.ready").stat().st_mtime > 0
 
 
+def test_a_segment_that_already_waits_does_not_count_as_received(host):
+    """The archive may have refused it, so its name in a listing must not release it."""
+    assert marks_after(host, segment_name(2, 3), "ready") == ["ready"]
+    assert host.path("/run/postgresql/pgha-received").read_text() == ""
+
+
 def test_a_host_without_the_script_can_be_promoted(tmp_path):
     """PostgreSQL stops after an exit status above 125."""
     recovery = dynamic_configuration(cluster_with())["postgresql"]["recovery_conf"]
