@@ -35,7 +35,9 @@ def check(
     text = text.replace("/run/pgha-check-", f"{folder}/run-").replace("/var/metrics", str(folder))
     text = text.replace("/etc/systemd/system", str(folder))
     for name, script in {
-        "pgbackrest": f'echo "$*" >>log\necho "{output}"\n[ "$3" = check ] || exit {status}',
+        "pgbackrest": f'echo "$*" >>log\necho "{output}"\n[ "$3" = check ] || exit {status}'
+        "\n[ ! -e down ]",
+        "sleep": "",
         "inspect-backups": f'echo "{output}"\nexit {status}',
         "restore-test": 'echo restore-test "$@"',
         "runuser": 'shift 3 && "$@"',
@@ -117,6 +119,14 @@ def test_only_a_wal_gap_starts_a_backup(tmp_path: Path, status: int) -> None:
     assert check(tmp_path, "back-up", "archive").returncode == 0
     expected = ["start --no-block backup@diff"] if status == 4 else []
     assert (tmp_path / "started").read_text().splitlines() == expected
+
+
+def test_a_gap_starts_a_backup_while_another_repository_is_down(tmp_path: Path) -> None:
+    (tmp_path / "down").touch()
+    assert check(tmp_path, "run", "archive").returncode == 1
+    check(tmp_path, "run", "archive", status=4)
+    check(tmp_path, "back-up", "archive")
+    assert (tmp_path / "started").read_text() == "start --no-block backup@diff\n"
 
 
 @pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="there is no systemd")
