@@ -14,8 +14,10 @@ from operations.pgbackrest import claim, repositories
 from operations.postgresql import switch_wal, timeline
 from operations.util.reading import read, read_if_up
 from pgha.cluster import Cluster, Node
+from pgha.postgres import patroni_config
 from pgha.procedures.restore.pitr import Archive
 from pgha.secrets import Secrets
+from pgha.systems import sizing
 from pgha.text import VERBATIM
 
 # A segment usually arrives within a second; an asynchronous archiver that lags gets a minute.
@@ -117,7 +119,8 @@ def archive_backlog(
     """Little WAL is waiting to be archived on the primary, and pgBackRest may not drop any.
 
     The backlog must be within `verify_max_archive_backlog_mib` and
-    `verify_max_archive_backlog_minutes`.
+    `verify_max_archive_backlog_minutes`. With replicas and a repository host, it must also be
+    within `wal_keep_size`.
     Do: See "WAL is not archived" in docs/backups.md.
 
     + backlogs: None for a host that could not be read
@@ -140,7 +143,7 @@ def archive_backlog(
             if waiting := _backlog_problems(cluster, name, backlog):
                 problems += waiting
                 faulty.append(name)
-            size, limit = (backlog["bytes"] or 0) >> 20, cluster.verify.max_archive_backlog_mib
+            size, limit = (backlog["bytes"] or 0) >> 20, _backlog_limit_mib(cluster)
             evidence.append(f"{size} MiB of WAL are waiting on {name}, limit {limit} MiB")
     if not (evidence or problems):
         return CheckResult("skipped", "no primary in this run")
@@ -151,12 +154,22 @@ def archive_backlog(
     return result(", ".join(evidence), problems, hint, faulty)
 
 
+def _backlog_limit_mib(cluster: Cluster) -> int:
+    """Return the accepted backlog: no more than a replica can archive for a lost primary."""
+    limit = cluster.verify.max_archive_backlog_mib
+    # Without a repository host, replicas keep all WAL that is not archived.
+    if len(cluster.promotable_members) == 1 or not cluster.has_repository_host:
+        return limit
+    kept = patroni_config.parameters(cluster)["wal_keep_size"]
+    return min(limit, sizing.kilobytes(kept, 1024) >> 10)
+
+
 def _backlog_problems(cluster: Cluster, name: str, backlog: ArchiveBacklog) -> list[str]:
     limits, problems = cluster.verify, []
     size, minutes = (backlog["bytes"] or 0) >> 20, backlog["seconds"] // 60
-    if size > limits.max_archive_backlog_mib:
-        limit = limits.max_archive_backlog_mib
-        problems.append(f"{size} MiB of WAL are waiting on {name}, limit {limit} MiB")
+    if size > (limit := _backlog_limit_mib(cluster)):
+        source = " (wal_keep_size)" if limit < limits.max_archive_backlog_mib else ""
+        problems.append(f"{size} MiB of WAL are waiting on {name}, limit {limit} MiB{source}")
     if minutes > limits.max_archive_backlog_minutes:
         limit = limits.max_archive_backlog_minutes
         problems.append(f"WAL has been waiting on {name} for {minutes} min, limit {limit} min")

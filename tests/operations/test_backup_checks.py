@@ -33,6 +33,7 @@ def wal_queue(**changes: Any) -> ArchiveBacklog:
 
 
 REPLICA = wal_queue(is_primary=False, bytes=0)
+KEEP_MORE = {"wal_keep_size": "1GB"}
 
 
 def backlog(
@@ -45,6 +46,19 @@ def test_only_a_member_with_a_problem_is_faulty(cluster: Cluster) -> None:
     down = backlog(cluster, wal_queue(), {**REPLICA, "bytes": None})
     waiting = backlog(cluster, wal_queue(bytes=1 << 40))
     assert [each and each.faulty for each in (down, waiting)] == [["node2"], ["node1"]]
+
+
+@pytest.mark.parametrize(
+    ("settings", "limit"),
+    [
+        ({"postgresql_parameters": {"max_wal_size": "256MB"}}, 256),
+        ({"verify_max_archive_backlog_mib": 4096}, 512),
+        ({"verify_max_archive_backlog_mib": 900, "postgresql_parameters": KEEP_MORE}, 900),
+    ],
+)
+def test_the_backlog_must_fit_into_what_replicas_keep(settings: dict[str, Any], limit: int) -> None:
+    waiting = wal_queue(bytes=limit + 1 << 20)
+    expect(backlog(cluster_with(**settings), waiting), "failed", f"limit {limit} MiB")
 
 
 def test_a_small_backlog(cluster: Cluster) -> None:
