@@ -149,7 +149,7 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
             for number, each in repositories.by_number(cluster).items()
         },
         backup_units={
-            each.name: f"{repositories.service_name(each)}@diff.service"
+            each.name: turns.unscheduled_unit(cluster, f"{repositories.service_name(each)}@diff")
             for each in settings.all_repositories
         },
         restore_jobs=[restore_job(each.name) for each in settings.all_repositories],

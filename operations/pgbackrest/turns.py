@@ -17,6 +17,11 @@ def unit(cluster: Cluster, timer: str) -> str:
     return "" if cluster.has_repository_host else f"pgha-turn@{job}.service"
 
 
+def unscheduled_unit(cluster: Cluster, backup: str) -> str:
+    """Return the unit that takes a backup as soon as no member takes a scheduled one."""
+    return unit(cluster, f"{backup}.now") or f"{backup}.service"
+
+
 def desired_files(node: Node, secrets: Secrets) -> list[File]:
     script = files.render(
         "pgbackrest/pgha-turn.j2",

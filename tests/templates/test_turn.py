@@ -59,6 +59,15 @@ def test_a_failed_backup_is_repeated_until_the_next_one_is_due(host):
     assert host.path("record").read_text() == ""
 
 
+def test_the_backup_after_a_gap_takes_the_lock_and_ignores_the_record(host):
+    job = "pgbackrest-backup@diff"
+    check = text_of("debian", "node4", "/usr/local/bin/pgha-check")
+    assert f"back_up_after_gap main pgha-turn@{job}.now.service" in check
+    assert host.run(SCRIPT, "queue", f"{job}.now").returncode == 0
+    (call,) = host.calls("^etcdctl")
+    assert call.endswith(f"/lock/backup -- systemctl start {job}.service")
+
+
 def test_a_failed_check_is_recorded_with_its_result(host):
     host.stub("systemctl", "exit 1")
     assert starts(host, CHECK) == 1
