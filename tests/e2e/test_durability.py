@@ -172,7 +172,7 @@ def test_a_replica_reads_wal_from_the_archive_that_the_primary_has_removed(clust
         removed = f"SELECT count(*) = 0 FROM pg_ls_waldir() WHERE name = '{missed}'"
 
         def is_removed() -> bool:
-            bed.sql(primary, f"{WRITE}; SELECT pg_switch_wal()")
+            bed.sql(primary, f"{WRITE}; SELECT pg_switch_wal();" * 8)  # wal_keep_size is 32 of them
             bed.sql(primary, f"{drop_slot}; CHECKPOINT")
             return bed.sql(primary, removed) == "t"
 
