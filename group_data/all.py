@@ -131,10 +131,10 @@ pgbouncer_port = 6432
 pgbouncer_pool_size = 20
 # Clients wait this long for a free connection or a new primary, and then get an error.
 pgbouncer_query_wait_seconds = 60
-# PgBouncer runs DISCARD ALL after each transaction. False saves CPU, but a client then gets the
+# PgBouncer resets a connection after each transaction. False saves CPU, but a client then gets the
 # role, parameters, locks and temporary tables that another one has left on the connection.
 pgbouncer_reset_connections = True
-# A connection to PostgreSQL is replaced after this time, and with it what no reset removes.
+# A connection to PostgreSQL is replaced after this time, which also unloads its libraries.
 # Raise it if the first queries of a new connection are slow, such as with thousands of partitions.
 pgbouncer_lifetime_seconds = 60
 

@@ -134,6 +134,7 @@ def configure(node: Node) -> Commands:
         "database_limits": pools.database_limits(node.cluster),
         "role_limits": pools.role_limits(node.cluster, node.host) if has_role_limits else {},
         "tracked": tracked,
+        "reset": pools.RESET,
         "ignored": pools.ignored_parameters(node.cluster),
         "suffix": READS,
         "fits": pools.fits,

@@ -43,6 +43,7 @@ ERRORS = (
      "Raise max_prepared_transactions."),
     ("session", "warning",
      r"you don't own a lock of type \w+|access to non-system (?:view|foreign table)"
+     r"|unnamed prepared statement does not exist"
      r'|(?:cursor|prepared statement) "\w+" (?:does not exist|already exists)', POOLED),
     ("rejected", "ok",
      "deadlock detected|canceling statement due to (?:conflict with recovery|\\w+ timeout)"

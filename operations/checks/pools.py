@@ -74,8 +74,8 @@ def collect_messages(_: Node, __: Secrets) -> list[str]:
 def sessions(cluster: Cluster, hosts: Mapping[str, Sequence[str]]) -> CheckResult | None:
     """No client of the pooled port has needed a session of its own in the last 10 minutes.
 
-    It finds `pg_dump` in PgBouncer's log, and `LISTEN` if `pgbouncer_reset_connections` is off. It
-    appears only with a finding.
+    It finds `pg_dump` in PgBouncer's log with PostgreSQL 18 or newer, but not with 15 to 17. It
+    finds `LISTEN` if `pgbouncer_reset_connections` is off, and appears only with a finding.
     Do: Connect that client to the port for writes.
     """
     problems = [f"{name}: {NEED_SESSIONS[text]}" for name, texts in hosts.items() for text in texts]

@@ -9,6 +9,27 @@ from pgha.systems import sizing
 CONFIG = "/etc/pgbouncer/pgbouncer.ini"
 # How much of max_connections the pools leave for administrators and for clients without a pool.
 FREE = 0.1
+# PgBouncer ignores an error of its reset, and gives the connection to the next client. DISCARD ALL
+# would fail under the last client's statement_timeout, or under its serializable mode on a replica.
+# So these statements first replace both, and an error ends the connection. Only an interrupt before
+# the first statement escapes that.
+RESET = (
+    "SET LOCAL exit_on_error = on",
+    "SET LOCAL statement_timeout = 0",
+    "BEGIN ISOLATION LEVEL READ COMMITTED",
+    "RESET ALL",
+    "SET LOCAL exit_on_error = on",  # RESET ALL has turned it off
+    # The other parts of DISCARD ALL, which itself cannot run in a transaction.
+    "SET SESSION AUTHORIZATION DEFAULT",
+    "CLOSE ALL",
+    "DEALLOCATE ALL",
+    "UNLISTEN *",
+    "SELECT pg_catalog.pg_advisory_unlock_all()",
+    "DISCARD PLANS",
+    "DISCARD TEMP",
+    "DISCARD SEQUENCES",
+    "COMMIT",
+)
 
 
 def fits(name: str) -> bool:

@@ -60,18 +60,25 @@ def test_a_killed_migration_can_be_repeated():
     assert errors(pooled) <= errors(direct)
 
 
-def dump(port):
+def dumped_rows(port):
+    """Return the rows in a dump of the table `dumped`, or None if pg_dump fails."""
     login = f"host={bed.VIRTUAL_IP} port={port} user=app dbname=app"
-    command = f"read -r PGPASSWORD; export PGPASSWORD; pg_dump '{login}' 2>&1 | tail"
-    return bed.on(bed.NODES[0], command, stdin=bed.secrets()["app"])
+    dump = f"pg_dump --table public.dumped '{login}' || echo FAILED"
+    command = f"read -r PGPASSWORD; export PGPASSWORD; {dump}"
+    lines = bed.on(bed.NODES[0], command, stdin=bed.secrets()["app"]).splitlines()
+    return None if "FAILED" in lines else [line for line in lines if line.startswith("row ")]
 
 
 def test_a_dump_works_or_the_check_names_its_port():
+    rows = ["row 1", "row 2"]
+    with bed.connect(bed.RW) as session:
+        session.execute("CREATE TABLE dumped AS VALUES ('row 1'), ('row 2')")
     with serving(bed.POOLED) as pooled:
-        assert "dump complete" in dump(bed.RW)
-        outputs = [dump(bed.POOLED) for _ in range(5)]
+        assert dumped_rows(bed.RW) == rows
+        outputs = [dumped_rows(bed.POOLED) for _ in range(5)]
     assert errors(pooled) == set()
-    if not all("dump complete" in output for output in outputs):
+    assert all(output in (rows, None) for output in outputs), outputs
+    if None in outputs:
         advice = "".join(text for text in checks.described().values() if "warning" in text)
         assert f"to port {bed.RW}" in advice or "to the port for writes" in advice, outputs
 

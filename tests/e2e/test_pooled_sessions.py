@@ -41,14 +41,17 @@ def test_the_next_client_of_a_connection_gets_no_state(clients):
 
 
 def test_a_client_that_is_lost_in_a_transaction_leaves_no_state(clients):
+    """PgBouncer closes that connection, so the reset has no part in this."""
     first, second = clients
     first.execute("BEGIN")
-    leftovers.leave(first)
+    pid = leftovers.leave(first)
     first.pgconn.finish()
-    assert leftovers.find(second)[1] == set()
+    next_pid, state = leftovers.find(second)
+    assert (next_pid != pid, state) == (True, set())
 
 
 def test_a_client_that_is_lost_in_a_pipeline_leaves_no_state(clients):
+    """Without a Sync, PgBouncer closes that connection, too."""
     first, second = clients
     first.pgconn.enter_pipeline_mode()
     for statement in ("BEGIN", *leftovers.SOURCES, "COMMIT"):
@@ -59,12 +62,28 @@ def test_a_client_that_is_lost_in_a_pipeline_leaves_no_state(clients):
     assert leftovers.find(second)[1] == set()
 
 
-def test_a_tenant_lasts_for_its_transaction(clients):
+@pytest.mark.parametrize("command", ["SET", "SET LOCAL"])
+def test_a_tenant_lasts_for_its_transaction(clients, command):
     first, second = clients
     with first.transaction():
-        first.execute("SET LOCAL app.tenant = 'a'")
+        first.execute(f"{command} app.tenant = 'a'")
         assert first.execute("SHOW app.tenant").fetchone() == ("a",)
     assert second.execute("SHOW app.tenant").fetchone() == ("",)
+
+
+def test_the_timeout_of_a_client_does_not_end_the_reset(clients):
+    first, second = clients
+    with first.transaction():
+        pid = leftovers.leave(first)
+        first.execute(leftovers.SLOW_TO_RESET)
+    assert leftovers.find(second) == (pid, set())
+
+
+def test_a_serializable_reader_does_not_break_the_next_one():
+    with bed.connect(bed.POOLED, dbname="app_ro") as reader:
+        reader.execute("SET default_transaction_isolation = serializable")
+    with bed.connect(bed.POOLED, dbname="app_ro") as reader:
+        assert reader.execute("SHOW transaction_isolation").fetchone() == ("read committed",)
 
 
 def test_a_prepared_statement_outlasts_resets_and_a_migration(clients):

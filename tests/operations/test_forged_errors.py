@@ -40,3 +40,8 @@ def test_no_critical_alert_depends_on_the_log():
     assert "damage" in kinds
     assert {kind for kind, *_ in journal.ERRORS}.isdisjoint(kinds)
     assert {level for _, level, *_ in journal.ERRORS} == {"warning", "ok"}
+
+
+def test_a_lost_unnamed_statement_is_a_finding():
+    log = "2026-01-01 00:00:00 UTC [7] app@app ERROR:  unnamed prepared statement does not exist"
+    assert [finding.kind for finding in journal.errors(log)] == ["session"]

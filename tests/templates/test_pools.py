@@ -89,5 +89,5 @@ def test_a_reset_follows_each_transaction_unless_it_is_turned_off(
     version: int, settings: dict[str, Any], always: str
 ) -> None:
     config = pgbouncer_ini(postgresql_version=version, **settings)["pgbouncer"]
-    assert config["server_reset_query"] == "DISCARD ALL"
+    assert config["server_reset_query"] == "; ".join(pools.RESET)
     assert config["server_reset_query_always"] == always

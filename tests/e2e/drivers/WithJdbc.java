@@ -18,6 +18,7 @@ class WithJdbc {
         String port = ":" + System.getenv("DB_PORT");
         login.put("loginTimeout", "45");
         login.put("socketTimeout", "120");
+        login.put("prepareThreshold", "0");
         String hosts = System.getenv("DB_HOST").replace(",", port + ",") + port;
         if (hosts.contains(",")) login.put("targetServerType", "primary");
         connection = DriverManager.getConnection(
@@ -27,7 +28,7 @@ class WithJdbc {
     static void work() throws SQLException {
         connection.setAutoCommit(true);
         try (var statement = connection.prepareStatement("SELECT ?::int + 1")) {
-            for (int number = 0; number < 8; number++) { // prepared on the server from the fifth time on
+            for (int number = 0; number < 8; number++) { // by default, prepared from the fifth time on
                 statement.setInt(1, number);
                 ResultSet rows = statement.executeQuery();
                 rows.next();

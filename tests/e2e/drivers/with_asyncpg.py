@@ -13,14 +13,13 @@ async def connect() -> None:
     connection = await asyncpg.connect(
         host=HOST.split(","), port=PORT, database=NAME, user="app", password=PASSWORD,
         ssl=ssl.create_default_context(cafile=CA_FILE), timeout=45, command_timeout=120,
-        target_session_attrs=SITES.get("target_session_attrs"),
+        target_session_attrs=SITES.get("target_session_attrs"), statement_cache_size=0,
     )  # fmt: skip
 
 
 async def work() -> None:
-    statement = await connection.prepare("SELECT $1::int + 1")
     for number in range(3):
-        assert await statement.fetchval(number) == number + 1
+        assert await connection.fetchval("SELECT $1::int + 1", number) == number + 1
     async with connection.transaction():
         await connection.execute(TRANSACTION)
     try:

@@ -14,6 +14,12 @@ CREATE FUNCTION tenant() RETURNS text IMMUTABLE LANGUAGE plpgsql AS
 CREATE FUNCTION planned_tenant() RETURNS text LANGUAGE plpgsql AS
     'BEGIN RETURN (SELECT public.tenant()); END'
 """
+SLOW_TO_RESET = """
+DO $$BEGIN
+    FOR n IN 1..1500 LOOP EXECUTE format('CREATE TEMP TABLE t%s (a int)', n); END LOOP;
+END$$;
+SET statement_timeout = 50
+"""
 OWN_LOCKS = "pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()"
 # By the statements that DISCARD ALL stands for, as its page in PostgreSQL's manual lists them.
 # PgBouncer itself tracks some parameters, and which ones depends on both versions.
