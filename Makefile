@@ -207,8 +207,8 @@ docs: .venv/ready  ## seconds: write it as a site to site/, and check its links
 	$(BIN)/zensical build --strict --clean
 
 reference: .venv/ready  ## seconds: write the pages of commands, settings, checks, alerts and systems from the code
-	$(BIN)/python -m pgha.settings.reference
-	$(BIN)/python -m pgha.systems.platforms_page
+	$(BIN)/python -m pgha.model.settings.reference
+	$(BIN)/python -m pgha.model.systems.platforms_page
 	$(BIN)/python -m tests.reference
 
 outputs: .venv/ready  ## over 2 h: run the commands of the task pages, and write their output into the pages
@@ -237,7 +237,7 @@ cluster: .venv/ready  ## seconds: create clusters/NAME with an inventory and set
 	@echo "$(NAME)" | grep -qE '^[a-z][a-z0-9-]{0,49}$$' \
 	    || { echo "NAME must be lower-case letters, digits and dashes, starting with a letter"; \
 	         echo "    HINT: Run make cluster NAME=shop."; exit 1; }
-	@$(BIN)/python pgha_cli new clusters/$(NAME) </dev/null
+	@$(BIN)/pgha new clusters/$(NAME) </dev/null
 	@echo "Edit both, then run: .venv/bin/pyinfra clusters/$(NAME)/inventory.py deploy.py"
 
 clean:  ## seconds: remove the test containers, networks and images
@@ -270,6 +270,9 @@ $(BIN)/prometheus-alertmanager: .venv/ready
 	    cp -r usr/share "$(CURDIR)/.venv/" && mv usr/bin/$(@F) "$(CURDIR)/$@"; fi \
 	    || { echo "Alertmanager is missing"; echo "    HINT: Install it."; exit 1; }
 
+# The last two let the test hosts' inventory work from any folder.
+LINKED := pgha pyinfra_pgha inventories tests
+
 # After an interruption, pip would take a package that is half there for a complete one.
 .venv/ready: requirements-dev.lock Makefile
 	$(call require,venv)
@@ -277,7 +280,7 @@ $(BIN)/prometheus-alertmanager: .venv/ready
 	@if [ -e .venv/unfinished ]; then rm -rf .venv; fi; mkdir -p .venv; touch .venv/unfinished
 	@$(PYTHON) -m venv .venv
 	@$(BIN)/pip install -q --disable-pip-version-check --require-hashes -r requirements-dev.lock
-	@printf '#!/bin/sh\nexec "%s/python" "%s/pgha_cli" "$$@"\n' "$(CURDIR)/$(BIN)" "$(CURDIR)" >$(BIN)/pgha
+	@printf '#!/bin/sh\nexec "%s/python" -Pm pgha "$$@"\n' "$(CURDIR)/$(BIN)" >$(BIN)/pgha
 	@chmod +x $(BIN)/pgha
-	@cd .venv/lib/python*/site-packages && ln -sf "$(CURDIR)/pgha_cli" "$(CURDIR)/pyinfra_pgha" .
+	@cd .venv/lib/python*/site-packages && ln -sf $(LINKED:%="$(CURDIR)/%") .
 	@rm .venv/unfinished && touch $@

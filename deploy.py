@@ -13,7 +13,7 @@ Keep each call on a line of its own: pyinfra identifies operations by the lines 
 
 from pyinfra import host
 
-from operations import (
+from pgha.operations import (
     etcd,
     firewall,
     haproxy,
@@ -33,11 +33,11 @@ from operations import (
     tls,
     unfreeze,
 )
-from operations.patroni import logins
-from operations.preflight import secrets_id
-from operations.procedures.leaving import remove
-from operations.secrets import save_secrets
-from operations.tls import company
+from pgha.operations.patroni import logins
+from pgha.operations.preflight import secrets_id
+from pgha.operations.procedures.leaving import remove
+from pgha.operations.secrets import save_secrets
+from pgha.operations.tls import company
 
 node, steps = preflight.check()  # refuses an unsafe run, and prints what will change
 

@@ -8,8 +8,8 @@ docs/checks.md explains each check. A host that is down, or that has no sudo, fa
 checks and hides no other result.
 """
 
-from operations import checks, preflight
-from operations.secrets import require_secrets
+from pgha.operations import checks, preflight
+from pgha.operations.secrets import require_secrets
 
 secrets = require_secrets("the checks log in with the application's password")
 if node := preflight.enter_if_fit():

@@ -9,9 +9,9 @@ stays where it is. If a run is interrupted, the same command continues it. day2/
 returns to the old service.
 """
 
-from operations import run
-from operations.procedures import adopt
-from operations.procedures.adopt import planning
+from pgha.operations import run
+from pgha.operations.procedures import adopt
+from pgha.operations.procedures.adopt import planning
 
 node, secrets, part = planning.check()
 

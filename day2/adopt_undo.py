@@ -5,8 +5,8 @@
 It also ends an adoption that has failed. If a run is interrupted, the same command continues it.
 """
 
-from operations import run
-from operations.procedures.adopt import planning, steps
+from pgha.operations import run
+from pgha.operations.procedures.adopt import planning, steps
 
 node, part = planning.check_undo()
 is_primary = part.role == "primary"

@@ -7,8 +7,8 @@ also needs a rule with the method cert in postgresql_access_rules. The certifica
 tls_certificate_days, and until the CA is rotated.
 """
 
-from operations import run
-from operations.secrets import require_secrets, write_client_certificate
+from pgha.operations import run
+from pgha.operations.secrets import require_secrets, write_client_certificate
 
 secrets = require_secrets("the CA signs the certificate")
 if run.first_of(run.cluster().hosts):

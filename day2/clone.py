@@ -9,9 +9,9 @@ continues in the same way. The old database of this cluster is kept aside; its h
 and archive do not change.
 """
 
-from operations import preflight
-from operations.procedures import restore
-from operations.procedures.restore import prepare, source
+from pgha.operations import preflight
+from pgha.operations.procedures import restore
+from pgha.operations.procedures.restore import prepare, source
 
 node, secrets = preflight.check_running("the members of a clone need its own passwords")
 plan = prepare.plan_of_run(node, lambda: source.clone_source(node))

@@ -9,7 +9,7 @@ The backups stay unless both options say otherwise. It continues without lost ho
 interrupted, the same command continues it.
 """
 
-from operations.procedures.leaving import destroy
+from pgha.operations.procedures.leaving import destroy
 
 node = destroy.check()
 

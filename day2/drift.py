@@ -10,8 +10,8 @@ Exit status: 0 if nothing differs, 3 if something does, 1 after an error.
 
 from pyinfra import host
 
-from operations import packaged, preflight, run
-from operations.checks import drift
+from pgha.operations import packaged, preflight, run
+from pgha.operations.checks import drift
 
 packaged.include_deploy()
 drift.collect(None if host.name in run.other_hosts() else preflight.enter())

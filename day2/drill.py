@@ -11,10 +11,10 @@ by the drill, which ends when every member is healthy. The report is drill-<clus
 and .json for programs.
 """
 
-from operations import preflight, run, status
-from operations.postgresql import unlogged
-from operations.preflight.confirm import require_confirmation
-from operations.procedures import drill
+from pgha.operations import preflight, run, status
+from pgha.operations.postgresql import unlogged
+from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures import drill
 
 node, secrets = preflight.check_running("the drill's clients need the application's password")
 faults = drill.selected_faults(run.options().fault)

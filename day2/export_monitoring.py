@@ -9,10 +9,10 @@ tls_certificate_days, and until the CA is rotated. Prometheus has to run in moni
 With `--data into=FOLDER`, it adds the cluster to a folder that several clusters share.
 """
 
-from operations import preflight, run
-from operations.monitoring import export
-from operations.preflight import secrets_id
-from operations.secrets import require_secrets
+from pgha.operations import preflight, run
+from pgha.operations.monitoring import export
+from pgha.operations.preflight import secrets_id
+from pgha.operations.secrets import require_secrets
 
 secrets = require_secrets("the CA signs the certificate")
 node = preflight.enter()

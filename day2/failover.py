@@ -8,9 +8,9 @@ on different timelines. This refuses to run while there is a primary. It says wh
 asks for the cluster's name.
 """
 
-from operations import preflight, run, status
-from operations.preflight.confirm import require_confirmation
-from operations.procedures import failover
+from pgha.operations import preflight, run, status
+from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures import failover
 
 node, _ = preflight.check_running("a failover changes the cluster")
 candidate = run.options().candidate

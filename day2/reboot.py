@@ -5,9 +5,9 @@
 It refuses to start unless the other hosts are healthy; --data anyway=yes overrides that.
 """
 
-from operations import preflight, status
-from operations.procedures import upgrade
-from operations.procedures.upgrade import planning
+from pgha.operations import preflight, status
+from pgha.operations.procedures import upgrade
+from pgha.operations.procedures.upgrade import planning
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 

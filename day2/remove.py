@@ -10,8 +10,8 @@ run is interrupted, the same command continues it.
 
 from pyinfra import local
 
-from operations import run
-from operations.procedures.leaving import remove
+from pgha.operations import run
+from pgha.operations.procedures.leaving import remove
 
 node, secrets, plan = remove.check()
 

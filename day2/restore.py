@@ -15,9 +15,9 @@ restored database becomes the primary, and the replicas are re-created from a ne
 If a run is interrupted, the same command continues it. day2/restore_undo.py puts the old data back.
 """
 
-from operations import preflight
-from operations.procedures import restore
-from operations.procedures.restore import prepare, source
+from pgha.operations import preflight
+from pgha.operations.procedures import restore
+from pgha.operations.procedures.restore import prepare, source
 
 node, secrets = preflight.check_running("the members of a restored cluster need its passwords")
 plan = prepare.plan_of_run(node, lambda: source.selected_repository(node.cluster))

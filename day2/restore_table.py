@@ -11,11 +11,11 @@ day2/restore.py. Loaded tables have columns and rows, but no indexes, keys or tr
 missing (INSERT … SELECT), then drop the schema.
 """
 
-from operations import preflight
-from operations.pgbackrest import place
-from operations.preflight import secrets_id
-from operations.procedures.restore import recover, source, tables
-from operations.secrets import require_secrets
+from pgha.operations import preflight
+from pgha.operations.pgbackrest import place
+from pgha.operations.preflight import secrets_id
+from pgha.operations.procedures.restore import recover, source, tables
+from pgha.operations.secrets import require_secrets
 
 node = preflight.enter()
 

@@ -7,9 +7,9 @@ The cluster is not affected, and the restored copy is deleted. A timer runs the 
 week.
 """
 
-from operations import preflight
-from operations.checks import backups
-from operations.pgbackrest import place
+from pgha.operations import preflight
+from pgha.operations.checks import backups
+from pgha.operations.pgbackrest import place
 
 node = preflight.enter()
 

@@ -10,9 +10,9 @@ that runs now is kept in the same way, so an undo can be undone. If a run is int
 command continues it.
 """
 
-from operations import preflight
-from operations.procedures import restore
-from operations.procedures.restore import undo
+from pgha.operations import preflight
+from pgha.operations.procedures import restore
+from pgha.operations.procedures.restore import undo
 
 node, secrets = preflight.check_running("the members of a cluster need its passwords")
 plan = undo.plan_of_run(node)

@@ -21,7 +21,7 @@ deploy in between keeps the current step. See "Rotate the CA" in docs/secrets.md
 
 from pyinfra import local
 
-from operations import run
+from pgha.operations import run
 
 renewal = {"phases": "certificates", "renew": "certificates"}
 local.include(run.DEPLOY, data={} if run.options().ca else renewal)

@@ -23,7 +23,7 @@ replication slot retains the WAL.
 
 from pyinfra import local
 
-from operations import run
+from pgha.operations import run
 
 names = run.options().secrets
 local.include(run.DEPLOY, data={"rotate": "all" if names is None else names})

@@ -12,11 +12,11 @@ instead of `@local`. A log of this command contains the secrets: do not keep one
 import click
 from pyinfra import host, inventory, logger
 
-from operations import run
-from operations.secrets import require_secrets, secrets_source
-from operations.util.errors import report_errors
-from operations.util.screen import tell
-from pgha.secrets import store
+from pgha.model.secrets import store
+from pgha.operations import run
+from pgha.operations.secrets import require_secrets, secrets_source
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.screen import tell
 
 secrets = require_secrets("there is nothing to show")
 if run.first_of(inventory):

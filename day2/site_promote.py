@@ -7,9 +7,9 @@ It says how many seconds of writes are lost, and asks for this cluster's name. I
 hosts nor the folder of the other site, which follows when it returns.
 """
 
-from operations import haproxy, preflight, run, status
-from operations.preflight.confirm import require_confirmation
-from operations.procedures import site_roles
+from pgha.operations import haproxy, preflight, run, status
+from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures import site_roles
 
 node, secrets = preflight.check_running("the check of the writes needs a password")
 

@@ -5,8 +5,8 @@
 Sessions end at both sites. If this run is interrupted, the sites complete the change themselves.
 """
 
-from operations import haproxy, preflight, run, status
-from operations.procedures import site_roles
+from pgha.operations import haproxy, preflight, run, status
+from pgha.operations.procedures import site_roles
 
 node, secrets = preflight.check_running("the check of the writes needs a password")
 site_roles.require_switch(node)

@@ -3,7 +3,7 @@
 pyinfra inventory.py day2/status.py -y
 """
 
-from operations import preflight, status
+from pgha.operations import preflight, status
 
 if node := preflight.enter_if_fit(status.requests):
     status.check_applications(node=node)

@@ -12,8 +12,8 @@ the new primary.
 If the primary hangs, or with --data force=yes, the run does not wait for it, and all sessions end.
 """
 
-from operations import preflight, run, status
-from operations.procedures import switchover, takeover
+from pgha.operations import preflight, run, status
+from pgha.operations.procedures import switchover, takeover
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 

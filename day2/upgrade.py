@@ -9,10 +9,10 @@ it. It refuses to start unless the cluster is healthy. If a run is interrupted, 
 continues it.
 """
 
-from operations import checks, preflight, status
-from operations.procedures import upgrade
-from operations.procedures.upgrade import planning
-from pgha.tasks import command
+from pgha.model.tasks import command
+from pgha.operations import checks, preflight, status
+from pgha.operations.procedures import upgrade
+from pgha.operations.procedures.upgrade import planning
 
 node, secrets = preflight.check_running("a switchover needs the password of Patroni's REST API")
 steps = planning.plan_upgrade(node)

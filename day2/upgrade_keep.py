@@ -5,8 +5,8 @@
 If a run is interrupted, the same command continues it.
 """
 
-from operations.procedures.upgrade import major
-from operations.procedures.upgrade.major import planning
+from pgha.operations.procedures.upgrade import major
+from pgha.operations.procedures.upgrade.major import planning
 
 node, secrets = planning.check()
 

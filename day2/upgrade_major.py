@@ -7,8 +7,8 @@ day2/upgrade_trial.py has to pass first. If a run is interrupted, the same comma
 Afterwards, run day2/upgrade_keep.py or day2/upgrade_undo.py.
 """
 
-from operations.procedures.upgrade import major
-from operations.procedures.upgrade.major import planning
+from pgha.operations.procedures.upgrade import major
+from pgha.operations.procedures.upgrade.major import planning
 
 node, secrets = planning.check()
 

@@ -6,8 +6,8 @@ It reports how long pg_upgrade takes, extensions and parameters that the new ver
 statements of pg_stat_statements whose plan changes.
 """
 
-from operations.procedures.upgrade import major
-from operations.procedures.upgrade.major import planning
+from pgha.operations.procedures.upgrade import major
+from pgha.operations.procedures.upgrade.major import planning
 
 node, _ = planning.check()
 

@@ -7,8 +7,8 @@ It says first which writes these are. It continues without a lost member. If a r
 the same command continues it.
 """
 
-from operations.procedures.upgrade import major
-from operations.procedures.upgrade.major import planning
+from pgha.operations.procedures.upgrade import major
+from pgha.operations.procedures.upgrade.major import planning
 
 node, secrets = planning.check()
 

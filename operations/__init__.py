@@ -7,10 +7,10 @@ from typing import Any, ParamSpec
 
 from pyinfra import api, host
 
-from operations.util.arguments import of_pgha
-from operations.util.errors import report_errors
-from operations.util.reading import forget
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations.util.arguments import of_pgha
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import forget
 
 P = ParamSpec("P")
 

@@ -10,16 +10,16 @@ from pyinfra.api.state import BaseStateCallback
 from pyinfra.context import ctx_host
 from typing_extensions import override
 
-from operations import packaged, run
-from operations.secrets import require_secrets, save_passwords, secrets_to_deploy
-from operations.tls import company
-from operations.util import masking
-from operations.util.errors import report_errors
-from pgha import tasks
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.text import some
+from pgha.model import tasks
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.text import some
+from pgha.operations import packaged, run
+from pgha.operations.secrets import require_secrets, save_passwords, secrets_to_deploy
+from pgha.operations.tls import company
+from pgha.operations.util import masking
+from pgha.operations.util.errors import report_errors
 
 NO_DEPLOY = "this run deploys no host of the cluster, so it cannot create them"
 

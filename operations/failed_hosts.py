@@ -4,12 +4,12 @@ from collections.abc import Callable
 
 from pyinfra import inventory, state
 
-from operations import run
-from operations.internals import patches, runs
-from operations.util import connection
-from operations.util.errors import report_errors
-from operations.util.run_state import per_run
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations import run
+from pgha.operations.internals import patches, runs
+from pgha.operations.util import connection
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.run_state import per_run
 
 indispensable = per_run(set[str])
 """The hosts without which not even a partial task continues."""

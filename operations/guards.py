@@ -6,10 +6,10 @@ predicts trouble calls `refuse`, and only with evidence: without an answer, it w
 
 from collections.abc import Sequence
 
-from operations import run
-from operations.util.screen import tell
-from pgha.errors import ClusterError
-from pgha.tasks import option
+from pgha.model.errors import ClusterError
+from pgha.model.tasks import option
+from pgha.operations import run
+from pgha.operations.util.screen import tell
 
 
 def refuse(problem: str, hint: str, details: Sequence[str] = ()) -> None:

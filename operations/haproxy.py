@@ -4,21 +4,21 @@ from io import StringIO
 
 from pyinfra import host
 
-from agents.early_failover.ports import READER_PORTS
-from facts.haproxy import HaproxyChecks, HaproxySessions
-from facts.network import RoutedSessions, Session
-from operations import Commands, operation, packages
-from operations.util import files, selinux, services
-from operations.util.files import File
-from operations.util.reading import read
-from operations.util.wait import Seen, wait_until
-from pgha.cluster import Node
-from pgha.hosts import Host, unique
-from pgha.metrics import PORTS
-from pgha.secrets import Secrets
-from pgha.systems.versions import Feature
-from pgha.tasks import command
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.agents.early_failover.ports import READER_PORTS
+from pgha.facts.haproxy import HaproxyChecks, HaproxySessions
+from pgha.facts.network import RoutedSessions, Session
+from pgha.model.cluster import Node
+from pgha.model.hosts import Host, unique
+from pgha.model.metrics import PORTS
+from pgha.model.secrets import Secrets
+from pgha.model.systems.versions import Feature
+from pgha.model.tasks import command
+from pgha.model.tls import CA_FILE, ServiceIdentity
+from pgha.operations import Commands, operation, packages
+from pgha.operations.util import files, selinux, services
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import Seen, wait_until
 
 UNIT = "haproxy.service"
 CONFIG = "/etc/haproxy/haproxy.cfg"

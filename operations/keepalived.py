@@ -3,13 +3,13 @@
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.network import InterfaceOf
-from operations import Commands, operation
-from operations.util import files, services
-from operations.util.errors import refuse_or_skip
-from operations.util.files import File
-from operations.util.reading import read
-from pgha.cluster import Node
+from pgha.facts.network import InterfaceOf
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation
+from pgha.operations.util import files, services
+from pgha.operations.util.errors import refuse_or_skip
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
 
 UNIT = "keepalived.service"
 CONFIG = "/etc/keepalived/keepalived.conf"

@@ -5,16 +5,16 @@ These steps get the values of operations/clients.py. Only a deploy of the projec
 
 from pathlib import Path
 
-from facts.tls import TrustedServers
-from operations import record, run
-from operations.secrets import load_secrets, secrets_to_deploy
-from operations.tls import company
-from operations.util.reading import read
-from operations.util.run_state import per_run
-from pgha import tasks
-from pgha.cluster import Cluster, Node
-from pgha.deploy.record import settings
-from pgha.inventory import project_files
+from pgha.facts.tls import TrustedServers
+from pgha.model import tasks
+from pgha.model.cluster import Cluster, Node
+from pgha.model.deploy.record import settings
+from pgha.model.inventory import project_files
+from pgha.operations import record, run
+from pgha.operations.secrets import load_secrets, secrets_to_deploy
+from pgha.operations.tls import company
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
 
 REMINDER = (
     "The steps in your deploy.py have not run, so they may have left an old connection_url() or\n"

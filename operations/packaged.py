@@ -10,14 +10,14 @@ from pyinfra.api import Host, deploy
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
-from operations import operation, preview, run, status
-from operations.internals import runs, steps
-from operations.util import connection, reading, screen
-from operations.util.errors import report_errors
-from operations.util.run_state import once, per_run
-from pgha import tasks
-from pgha.errors import ClusterError
-from pgha.inventory import user_files
+from pgha.model import tasks
+from pgha.model.errors import ClusterError
+from pgha.model.inventory import user_files
+from pgha.operations import operation, preview, run, status
+from pgha.operations.internals import runs, steps
+from pgha.operations.util import connection, reading, screen
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.run_state import once, per_run
 
 CALL_HINT = (
     "Call it once, for all hosts, outside of conditions and loops."

@@ -10,18 +10,18 @@ from collections.abc import Sequence
 
 from pyinfra import host
 
-from facts.postgresql import HAS_APPLICATIONS, SERVICE, Access, PoolerAccess
-from operations import Commands, operation, packages, postgresql
-from operations.util import files, services
-from operations.util.files import File
-from operations.util.reading import read
-from pgha.cluster import Node
-from pgha.postgres import pools
-from pgha.secrets import scram
-from pgha.settings.databases import READS
-from pgha.sql import name_of
-from pgha.systems.versions import Feature
-from pgha.tls import ServiceIdentity
+from pgha.facts.postgresql import HAS_APPLICATIONS, SERVICE, Access, PoolerAccess
+from pgha.model.cluster import Node
+from pgha.model.postgres import pools
+from pgha.model.secrets import scram
+from pgha.model.settings.databases import READS
+from pgha.model.sql import name_of
+from pgha.model.systems.versions import Feature
+from pgha.model.tls import ServiceIdentity
+from pgha.operations import Commands, operation, packages, postgresql
+from pgha.operations.util import files, services
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
 
 UNIT, USER = "pgbouncer.service", "pgbouncer"
 UNITS = "/etc/systemd/system"

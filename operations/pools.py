@@ -17,22 +17,22 @@ import gevent
 from pyinfra import host
 from pyinfra.api import FactBase
 
-from facts.patroni import PatroniStatus
-from facts.pgbouncer import Backends, PoolAction, PoolerRows
-from operations import guards, operation, pgbouncer
-from operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT, console
-from operations.util.reading import read_if_up
-from operations.util.run_state import per_run
-from operations.util.screen import tell
-from operations.util.wait import within
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.postgres.pools import fits
-from pgha.postgres.session import conninfo
-from pgha.safety import PatroniMember
-from pgha.settings.databases import READS
-from pgha.tasks import command
-from pgha.text import listed, printable
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.pgbouncer import Backends, PoolAction, PoolerRows
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.pools import fits
+from pgha.model.postgres.session import conninfo
+from pgha.model.safety import PatroniMember
+from pgha.model.settings.databases import READS
+from pgha.model.tasks import command
+from pgha.model.text import listed, printable
+from pgha.operations import guards, operation, pgbouncer
+from pgha.operations.pgbouncer import DRAIN_SECONDS, PAUSE_UNIT, console
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import tell
+from pgha.operations.util.wait import within
 
 T = TypeVar("T")
 TRANSACTION_SECONDS = 60

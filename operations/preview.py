@@ -3,11 +3,11 @@
 from pyinfra import host, inventory
 from pyinfra.api import Host
 
-from operations import record, run
-from operations.internals import steps
-from operations.status import changes_table
-from operations.util.run_state import per_run
-from operations.util.screen import is_own_step, operation_name
+from pgha.operations import record, run
+from pgha.operations.internals import steps
+from pgha.operations.status import changes_table
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import is_own_step, operation_name
 
 _prepared = per_run(set[str])
 

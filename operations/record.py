@@ -1,17 +1,17 @@
-"""Record on each host what a run has applied to it. See pgha/deploy/record.py."""
+"""Record on each host what a run has applied to it. See pgha/model/deploy/record.py."""
 
 from dataclasses import replace
 
 from pyinfra import host
 
-from operations import Commands, operation, run
-from operations.util import files
-from operations.util.files import File
-from pgha.cluster import Node
-from pgha.databases import deleted_roles
-from pgha.deploy import record
-from pgha.deploy.record import Record
-from pgha.secrets import Secrets
+from pgha.model.cluster import Node
+from pgha.model.databases import deleted_roles
+from pgha.model.deploy import record
+from pgha.model.deploy.record import Record
+from pgha.model.secrets import Secrets
+from pgha.operations import Commands, operation, run
+from pgha.operations.util import files
+from pgha.operations.util.files import File
 
 NAME = "Record the applied settings"
 

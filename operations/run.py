@@ -16,23 +16,24 @@ import gevent
 from pyinfra import host, inventory, state
 from pyinfra.api import Inventory
 
-from operations import operation
-from operations.internals import runs
-from operations.util import connection, inventories, manual, other_site
-from operations.util.errors import report_errors
-from operations.util.run_state import per_run
-from operations.util.screen import clear, current, terminal
-from pgha import PROJECT, secrets
-from pgha import tasks as table
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.hosts import GROUPS, Host
-from pgha.inventory import user_files
-from pgha.inventory.names import check_data_names
-from pgha.inventory.validation import is_option, read_options
-from pgha.settings import TEXT_NAMES
-from pgha.settings.options import Options
-from pgha.tasks import ANY, TASKS, Task, command, of_script
+from pgha import PROJECT
+from pgha.model import secrets
+from pgha.model import tasks as table
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import GROUPS, Host
+from pgha.model.inventory import user_files
+from pgha.model.inventory.names import check_data_names
+from pgha.model.inventory.validation import is_option, read_options
+from pgha.model.settings import TEXT_NAMES
+from pgha.model.settings.options import Options
+from pgha.model.tasks import ANY, TASKS, Task, command, of_script
+from pgha.operations import operation
+from pgha.operations.internals import runs
+from pgha.operations.util import connection, inventories, manual, other_site
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import clear, current, terminal
 
 DEPLOY = str(PROJECT / "deploy.py")
 SCRIPTS = (Path(DEPLOY), PROJECT / "verify.py", *PROJECT.glob("day2/*.py"))

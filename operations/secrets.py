@@ -8,20 +8,20 @@ from pathlib import Path
 from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 
-from operations import Commands, failed_hosts, operation, record, run
-from operations.util import other_site
-from operations.util.errors import report_errors
-from operations.util.run_state import once, per_run
-from operations.util.screen import say
-from pgha import secrets as secret_values
-from pgha import sites
-from pgha.cluster import Node
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets, ca_rotation, git, store
-from pgha.secrets.store import Source
-from pgha.tasks import command
-from pgha.tls import CertificateAuthority, client_certificate, new_ca, utc_now
+from pgha.model import secrets as secret_values
+from pgha.model import sites
+from pgha.model.cluster import Node
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets, ca_rotation, git, store
+from pgha.model.secrets.store import Source
+from pgha.model.tasks import command
+from pgha.model.tls import CertificateAuthority, client_certificate, new_ca, utc_now
+from pgha.operations import Commands, failed_hosts, operation, record, run
+from pgha.operations.util import other_site
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.run_state import once, per_run
+from pgha.operations.util.screen import say
 
 SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
 
@@ -64,7 +64,7 @@ def load_secrets() -> Secrets:
 @once
 @report_errors()
 def secrets_to_deploy() -> list[Secrets]:
-    """Return the secrets that this run deploys, one after the other: see pgha/secrets/__init__.py.
+    """Return the secrets that this run deploys, in order: see `secret_values.to_deploy`.
 
     With `secrets_command` alone, this run cannot change them. It deploys what that prints now.
     """

@@ -6,16 +6,16 @@ import signal
 import click
 from pyinfra import config, inventory, state
 
-from operations import failed_hosts, packaged, run
-from operations.internals import patches
-from operations.preflight import hosts
-from operations.procedures.leaving import connections
-from operations.util import connection
-from operations.util.errors import report_errors
-from operations.util.run_state import once
-from pgha import tasks
-from pgha.errors import ClusterError
-from pgha.hosts import GROUPS
+from pgha.model import tasks
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import GROUPS
+from pgha.operations import failed_hosts, packaged, run
+from pgha.operations.internals import patches
+from pgha.operations.preflight import hosts
+from pgha.operations.procedures.leaving import connections
+from pgha.operations.util import connection
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.run_state import once
 
 
 def begin(context: click.Context) -> None:

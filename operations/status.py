@@ -6,35 +6,35 @@ from urllib.parse import quote
 
 from pyinfra import host, inventory, state
 
-from agents.common.wal import SEGMENT_BYTES
-from agents.findings.model import Report
-from facts.archive import WalDisk, WalRoom
-from facts.findings import MemberFindings
-from facts.gate import GateState
-from facts.patroni import PatroniStatus, RunningVersions
-from facts.together import Request
-from operations import operation, own_steps, record, run
-from operations.findings import read_report, readiness, words
-from operations.internals import steps
-from operations.patroni import early_failover
-from operations.patroni.site import read_sites
-from operations.pgbackrest import last_backup
-from operations.secrets import load_secrets, secrets_source, secrets_to_deploy
-from operations.util import connection
-from operations.util.reading import read
-from operations.util.run_state import per_run
-from operations.util.screen import operation_name
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.metrics import PROMETHEUS_PORT
-from pgha.procedures.states import Condition
-from pgha.safety import PatroniMember, leader
-from pgha.secrets import ca_rotation
-from pgha.settings.databases import READS
-from pgha.sites import site_report
-from pgha.tasks import State
-from pgha.text import count, duration, listed, size, table, wrapped
+from pgha.agents.common.wal import SEGMENT_BYTES
+from pgha.agents.findings.model import Report
+from pgha.facts.archive import WalDisk, WalRoom
+from pgha.facts.findings import MemberFindings
+from pgha.facts.gate import GateState
+from pgha.facts.patroni import PatroniStatus, RunningVersions
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.metrics import PROMETHEUS_PORT
+from pgha.model.procedures.states import Condition
+from pgha.model.safety import PatroniMember, leader
+from pgha.model.secrets import ca_rotation
+from pgha.model.settings.databases import READS
+from pgha.model.sites import site_report
+from pgha.model.tasks import State
+from pgha.model.text import count, duration, listed, size, table, wrapped
+from pgha.operations import operation, own_steps, record, run
+from pgha.operations.findings import read_report, readiness, words
+from pgha.operations.internals import steps
+from pgha.operations.patroni import early_failover
+from pgha.operations.patroni.site import read_sites
+from pgha.operations.pgbackrest import last_backup
+from pgha.operations.secrets import load_secrets, secrets_source, secrets_to_deploy
+from pgha.operations.util import connection
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import operation_name
 
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10

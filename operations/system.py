@@ -3,11 +3,11 @@
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from operations import Commands, operation, pgbouncer
-from operations.packages import CLUSTER_SOFTWARE
-from operations.util import files
-from operations.util.files import File
-from pgha.cluster import Node
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation, pgbouncer
+from pgha.operations.packages import CLUSTER_SOFTWARE
+from pgha.operations.util import files
+from pgha.operations.util.files import File
 
 SYSCTL = "/etc/sysctl.d/90-pgha.conf"
 JOURNALD = "/etc/systemd/journald.conf.d/50-pgha.conf"

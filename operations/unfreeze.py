@@ -5,10 +5,10 @@ from math import ceil
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from operations import Commands, operation, pgbouncer
-from operations.util import files, services
-from operations.util.files import File
-from pgha.cluster import Node
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation, pgbouncer
+from pgha.operations.util import files, services
+from pgha.operations.util.files import File
 
 UNIT = "pgha-unfreeze.service"
 UNIT_FILE, SCRIPT = f"/etc/systemd/system/{UNIT}", "/usr/local/sbin/pgha-unfreeze"

@@ -5,7 +5,7 @@ config.py needs the line `import pyinfra_pgha.configure`.
 
 from pyinfra.api import deploy
 
-from pyinfra_pgha import project
+from pgha import project
 
 __all__ = ["ca_certificate", "connection_url", "deploy_cluster"]
 
@@ -17,7 +17,7 @@ def deploy_cluster() -> None:
     Call it once, for all hosts. It changes nothing on those in none of pgha's groups: they wait.
     """
     context = project.context()
-    from operations import packaged, startup
+    from pgha.operations import packaged, startup
 
     startup.begin_at_call(context)
     packaged.deploy_cluster()
@@ -33,7 +33,7 @@ def connection_url(
     + pooled: connect through PgBouncer
     """
     project.context()
-    from operations import clients
+    from pgha.operations import clients
 
     return clients.connection_url(role, database, ca_file, pooled)
 
@@ -41,6 +41,6 @@ def connection_url(
 def ca_certificate() -> str:
     """Return the certificates with which a client verifies the cluster, as PEM."""
     project.context()
-    from operations import clients
+    from pgha.operations import clients
 
     return clients.ca_certificate()

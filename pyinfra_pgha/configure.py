@@ -2,7 +2,7 @@
 
 import click
 
-from pyinfra_pgha import project
+from pgha import project
 
 context = click.get_current_context(silent=True)
 if context and "operations" in context.params:  # pyinfra's own command

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 import click
 import pyinfra_cli  # noqa: F401  # gevent has to patch Python's modules before others use them
 
-from pgha_cli.command_line import Command
-from pgha_cli.commands import pgha
+from pgha.cli.command_line import Command
+from pgha.cli.commands import pgha
 
 
 def lists() -> str:

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from patroni.file_perm import pg_perm
 
-from pgha.cluster import Cluster
+from pgha.model.cluster import Cluster
 from tests.support.clusters import cluster_with
 
 # Importing Patroni sets the umask 077, which would hide a test's files from other users.

@@ -7,11 +7,11 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from operations.checks import CHECKS, report
-from operations.monitoring import server
-from pgha.hosts import GROUPS as HOST_GROUPS
-from pgha.settings.reference import with_links
-from pgha.tasks import TASKS, State
+from pgha.model.hosts import GROUPS as HOST_GROUPS
+from pgha.model.settings.reference import with_links
+from pgha.model.tasks import TASKS, State
+from pgha.operations.checks import CHECKS, report
+from pgha.operations.monitoring import server
 from tests.support.clusters import ROOT, cluster_with
 
 ALERTS_INTRODUCTION = """# Alerts

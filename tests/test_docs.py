@@ -10,15 +10,15 @@ from pathlib import Path
 from typing import Any
 
 import tests.reference
-from operations.checks import CHECKS
-from pgha.deploy import record
-from pgha.settings import backup_gaps, reference
-from pgha.systems import platforms_page
-from pgha.tasks import TASKS
+from pgha.model.deploy import record
+from pgha.model.settings import backup_gaps, reference
+from pgha.model.systems import platforms_page
+from pgha.model.tasks import TASKS
+from pgha.operations.checks import CHECKS
 from tests.support.alerts import ALERTS
 from tests.support.clusters import ROOT, cluster_with
 
-FOLDERS = ("chaos", "day2", "facts", "group_data", "operations", "pgha", "pgha_cli", "templates")
+FOLDERS = ("day2", "group_data", "operations", "pgha", "templates")
 PAGES = {
     str(page.relative_to(ROOT)): re.findall(r"^#+ (.+)$", page.read_text(), re.MULTILINE)
     for page in (ROOT / "docs").rglob("*.md")

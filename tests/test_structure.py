@@ -18,15 +18,16 @@ from pyinfra.api.state import StateOperationHostData
 from tests.support.clusters import ROOT
 
 # Each floor may import from itself and from the floors below it.
-FLOORS = ("agents", "pgha", "facts", "chaos", "operations", "scripts", "pyinfra_pgha", "pgha_cli")
-SCRIPTS = ("config", "day2", "deploy", "inventory", "verify")
-# The wheel has the other folders inside of pgha_cli, so only that package knows where they are.
-UPWARDS = {"pyinfra_pgha": ["pgha_cli", "pgha_cli.PROJECT"]}
+FLOORS = ("agents", "model", "facts", "chaos", "operations", "scripts", "pyinfra_pgha", "cli")
+ON_FLOOR = {"__main__": "cli", "project": "pyinfra_pgha", "inventory": "model"}
+ON_FLOOR |= {"__init__": "agents"}
+ON_FLOOR |= dict.fromkeys(("config", "day2", "deploy", "verify"), "scripts")
+OUTSIDE = ("tests", "inventories", "group_data", "operations")  # of the package
 # These know the components, which must not know them: their packages would import each other.
-ABOVE_COMPONENTS = (
-    "operations.checks", "operations.preflight", "operations.procedures", "operations.sessions",
-    "operations.startup",
-)  # fmt: skip
+ABOVE_COMPONENTS = tuple(
+    f"pgha.operations.{name}"
+    for name in ("checks", "preflight", "procedures", "sessions", "startup")
+)
 MAX_LINES, MAX_FUNCTION_LINES = 500, 50
 
 FILES = [
@@ -40,37 +41,43 @@ FILES = [
 ]  # fmt: skip
 
 
+def files_below(*folders: str) -> list[Path]:
+    paths = [path for path in FILES if any(map(path.is_relative_to, folders))]
+    assert paths
+    return paths
+
+
 def imports(path: Path) -> Iterator[str]:
     """Yield the modules that a file imports."""
     for node in ast.walk(ast.parse((ROOT / path).read_text())):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom) and node.module:
+        elif isinstance(node, ast.ImportFrom) and node.module and not node.level:
             yield from (f"{node.module}.{alias.name}" for alias in node.names)
 
 
 def floor(name: str) -> int | None:
     """Return the floor of a module, or None for a module of another project."""
-    top = name.partition(".")[0]
-    top = "scripts" if top in SCRIPTS else top
+    top = name.removeprefix("pgha.").partition(".")[0]
+    top = ON_FLOOR.get(top, top)
     return FLOORS.index(top) if top in FLOORS else None
 
 
 @pytest.mark.parametrize("path", FILES, ids=str)
 def test_imports_go_down_only(path: Path) -> None:
-    module = ".".join(path.with_suffix("").parts)
+    module = "pgha." + ".".join(path.with_suffix("").parts).removeprefix("pgha.")
     own = floor(module)
     assert own is not None, "give it a floor"
     for name in imports(path):
-        assert name.partition(".")[0] not in ("tests", "inventories", "group_data"), name
-        assert (floor(name) or 0) <= own or name in UPWARDS.get(path.parts[0], []), name
-        if own == FLOORS.index("pgha"):
-            assert not name.startswith(("pyinfra", "paramiko")), "pgha/ is plain Python"
+        assert name.partition(".")[0] not in OUTSIDE, name
+        assert (floor(name) or 0) <= own, name
+        if own == FLOORS.index("model"):
+            assert not name.startswith(("pyinfra", "paramiko")), "the model is plain Python"
         if own == FLOORS.index("operations") and not module.startswith(ABOVE_COMPONENTS):
             assert not name.startswith(ABOVE_COMPONENTS), name
 
 
-@pytest.mark.parametrize("path", [path for path in FILES if path.parts[0] == "agents"], ids=str)
+@pytest.mark.parametrize("path", files_below("pgha/agents"), ids=str)
 def test_an_agent_imports_only_what_its_host_has(path: Path) -> None:
     known = sys.stdlib_module_names - {"tomllib"}  # Python 3.10 lacks it
     for node in ast.walk(ast.parse((ROOT / path).read_text(), feature_version=(3, 10))):
@@ -117,13 +124,13 @@ READABLE = {
     *("connected", "data", "groups", "hosts", "name", "state", "group_data", "host_data"),
 }
 EXCEPTIONS = {
-    "facts/__init__.py": ["pyinfra.api.facts._MISSING_COMMAND_MARKER"],  # it is on a lower floor
-    "pgha_cli/__main__.py": ["pyinfra_cli"],  # gevent has to patch Python before any other import
+    "pgha/facts/__init__.py": ["pyinfra.api.facts._MISSING_COMMAND_MARKER"],  # on a lower floor
+    "pgha/__main__.py": ["pyinfra_cli"],  # gevent has to patch Python before any other import
 }
 
 
 def test_one_package_knows_the_internals_of_pyinfra_and_paramiko() -> None:
-    users = [path for path in FILES if path.parts[0] not in ("agents", "pgha", "chaos")]
+    users = {*FILES} - {*files_below("pgha/agents", "pgha/model", "pgha/chaos")}
     found = {str(path): [*uses_of_internals(path)] for path in users}
     assert "host.op_hash_order" in found["operations/internals/steps.py"]
     elsewhere = {
@@ -134,18 +141,14 @@ def test_one_package_knows_the_internals_of_pyinfra_and_paramiko() -> None:
     assert elsewhere == EXCEPTIONS
 
 
-def files_below(folder: str) -> list[Path]:
-    return [path for path in FILES if path.is_relative_to(folder)]
-
-
 @pytest.mark.parametrize("path", files_below("operations/sessions"), ids=str)
 def test_a_task_without_a_script_has_no_operation(path: Path) -> None:
-    assert not {"operations.operation", "pyinfra.api.operation"} & set(imports(path))
+    assert not {"pgha.operations.operation", "pyinfra.api.operation"} & set(imports(path))
 
 
 @pytest.mark.parametrize("path", files_below("operations/procedures"), ids=str)
 def test_a_task_with_a_script_starts_no_session(path: Path) -> None:
-    assert [name for name in imports(path) if name.startswith("operations.sessions")] == []
+    assert [name for name in imports(path) if name.startswith("pgha.operations.sessions")] == []
 
 
 def test_no_module_of_tests_imports_another() -> None:
@@ -174,14 +177,14 @@ def test_the_wheel_has_every_folder_and_script() -> None:
         "templates",
         "pyproject.toml",
     }
-    assert included == needed - {"pgha_cli", "pyinfra_pgha", "inventory.py"}
+    assert included == needed - {"pgha", "pyinfra_pgha", "inventory.py"}
 
 
-def test_the_folders_of_pgha_do_not_import_each_other() -> None:
+def test_the_folders_of_the_model_do_not_import_each_other() -> None:
     uses: dict[str, set[str]] = {}
-    for path in (path for path in FILES if path.parts[0] == "pgha"):
-        own = path.parts[1].removesuffix(".py")
-        others = {name.split(".")[1] for name in imports(path) if name.startswith("pgha.")}
+    for path in files_below("pgha/model"):
+        own = path.parts[2].removesuffix(".py")
+        others = {name.split(".")[2] for name in imports(path) if name.startswith("pgha.model.")}
         uses.setdefault(own, set()).update(others - {own})
     TopologicalSorter(uses).prepare()  # raises CycleError
     assert len(uses) <= 22

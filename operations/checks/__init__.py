@@ -10,8 +10,10 @@ from typing import Any
 
 from pyinfra import host, state
 
-from operations import operation, run
-from operations.checks import (
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.operations import operation, run
+from pgha.operations.checks import (
     applications,
     archive,
     backups,
@@ -32,14 +34,12 @@ from operations.checks import (
     unfinished,
     watchdog,
 )
-from operations.checks.report import print_report
-from operations.checks.result import NOTHING, Check, Readings
-from operations.preflight import secrets_id
-from operations.util.reading import forget, read_together
-from operations.util.run_state import per_run
-from operations.util.wait import within
-from pgha.cluster import Node
-from pgha.secrets import Secrets
+from pgha.operations.checks.report import print_report
+from pgha.operations.checks.result import NOTHING, Check, Readings
+from pgha.operations.preflight import secrets_id
+from pgha.operations.util.reading import forget, read_together
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.wait import within
 
 CHECKS = (
     Check(

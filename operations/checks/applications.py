@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 from typing import cast
 
-from agents.findings.model import Report
-from operations import findings
-from operations.checks.result import Check, CheckResult, Status
-from operations.findings import words
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
+from pgha.agents.findings.model import Report
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.operations import findings
+from pgha.operations.checks.result import Check, CheckResult, Status
+from pgha.operations.findings import words
 
 Reports = Mapping[str, Report | None]
 """By member; None for one that lacks the program."""

@@ -3,22 +3,22 @@
 import time
 from collections.abc import Mapping, Sequence
 
-from agents.common import wal
-from facts.archive import LIMIT, ArchiveBacklog, ArchivedSegment, WalQueue
-from facts.pgbackrest import PgbackrestInfo, Repository
-from facts.restorable import ArchiveListing, RestorableBackups
-from operations import run
-from operations.checks.patroni import way_back_on
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.pgbackrest import claim, repositories
-from operations.postgresql import switch_wal, timeline
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Cluster, Node
-from pgha.postgres import patroni_config
-from pgha.procedures.restore.pitr import Archive
-from pgha.secrets import Secrets
-from pgha.systems import sizing
-from pgha.text import VERBATIM
+from pgha.agents.common import wal
+from pgha.facts.archive import LIMIT, ArchiveBacklog, ArchivedSegment, WalQueue
+from pgha.facts.pgbackrest import PgbackrestInfo, Repository
+from pgha.facts.restorable import ArchiveListing, RestorableBackups
+from pgha.model.cluster import Cluster, Node
+from pgha.model.postgres import patroni_config
+from pgha.model.procedures.restore.pitr import Archive
+from pgha.model.secrets import Secrets
+from pgha.model.systems import sizing
+from pgha.model.text import VERBATIM
+from pgha.operations import run
+from pgha.operations.checks.patroni import way_back_on
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.pgbackrest import claim, repositories
+from pgha.operations.postgresql import switch_wal, timeline
+from pgha.operations.util.reading import read, read_if_up
 
 # A segment usually arrives within a second; an asynchronous archiver that lags gets a minute.
 ARCHIVE_SECONDS = 60

@@ -8,8 +8,8 @@ from shlex import quote
 
 from pyinfra import state
 
-from facts.files import FilesAndUnits, UnitState
-from facts.pgbackrest import (
+from pgha.facts.files import FilesAndUnits, UnitState
+from pgha.facts.pgbackrest import (
     DAMAGED_CATALOG,
     WHOLE,
     Backup,
@@ -19,21 +19,21 @@ from facts.pgbackrest import (
     ScheduledCheckResult,
     ScheduledCheckResults,
 )
-from facts.services import LastRun, UnitRun
-from operations import Commands, operation, run
-from operations.checks.result import CheckResult, result
-from operations.pgbackrest import inspection, repositories
-from operations.pgbackrest import restore_test as scheduled
-from operations.util import units
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.settings import repositories as settings
-from pgha.settings.repositories import MAIN
-from pgha.systems.logs import last_cause
-from pgha.tasks import command
-from pgha.text import count
+from pgha.facts.services import LastRun, UnitRun
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.settings import repositories as settings
+from pgha.model.settings.repositories import MAIN
+from pgha.model.systems.logs import last_cause
+from pgha.model.tasks import command
+from pgha.model.text import count
+from pgha.operations import Commands, operation, run
+from pgha.operations.checks.result import CheckResult, result
+from pgha.operations.pgbackrest import inspection, repositories
+from pgha.operations.pgbackrest import restore_test as scheduled
+from pgha.operations.util import units
+from pgha.operations.util.reading import read, read_if_up
 
 NO_BACKUP = "there is no full backup, or the catalog backup.info is missing"
 

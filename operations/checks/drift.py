@@ -10,17 +10,17 @@ from collections.abc import Mapping
 
 from pyinfra import host, inventory
 
-from facts.postgresql import FileParameters
-from operations import preview, record, run
-from operations.internals import steps
-from operations.patroni import failover_slots
-from operations.postgresql import databases
-from operations.preflight import changes
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.databases.excess import Excess
-from pgha.postgres import member_config
-from pgha.text import listed
+from pgha.facts.postgresql import FileParameters
+from pgha.model.cluster import Cluster, Node
+from pgha.model.databases.excess import Excess
+from pgha.model.postgres import member_config
+from pgha.model.text import listed
+from pgha.operations import preview, record, run
+from pgha.operations.internals import steps
+from pgha.operations.patroni import failover_slots
+from pgha.operations.postgresql import databases
+from pgha.operations.preflight import changes
+from pgha.operations.util.reading import read
 
 # The exit status if something differs; pyinfra ends with 1 after an error.
 DRIFT_STATUS = 3

@@ -3,13 +3,13 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from facts.etcd import EtcdAlarms, EtcdHealth, EtcdMembers, EtcdStatus
-from operations.checks.result import CheckResult, result
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.safety import EtcdMember
-from pgha.secrets import Secrets
-from pgha.tasks import command
+from pgha.facts.etcd import EtcdAlarms, EtcdHealth, EtcdMembers, EtcdStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.model.safety import EtcdMember
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import command
+from pgha.operations.checks.result import CheckResult, result
+from pgha.operations.util.reading import read
 
 Facts = tuple[
     Sequence[EtcdMember] | None, Mapping[str, bool], Sequence[Mapping[str, Any]], list[str] | None

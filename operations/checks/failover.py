@@ -1,12 +1,12 @@
 """Whether the next failover would work."""
 
-from facts.patroni import PatroniStatus
-from operations.checks.result import NOTHING, CheckResult
-from operations.findings import readiness
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.diagnosis.readiness import Verdict
-from pgha.secrets import Secrets
+from pgha.facts.patroni import PatroniStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.model.diagnosis.readiness import Verdict
+from pgha.model.secrets import Secrets
+from pgha.operations.checks.result import NOTHING, CheckResult
+from pgha.operations.findings import readiness
+from pgha.operations.util.reading import read
 
 
 def collect(node: Node, _: Secrets) -> object:

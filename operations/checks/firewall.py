@@ -5,16 +5,16 @@ from ipaddress import IPv4Address, IPv4Network
 from itertools import permutations
 from typing import NamedTuple
 
-from facts.firewall import CloudInit
-from facts.network import ConnectionErrors
-from operations import run
-from operations.checks.patroni import way_back_on
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.hosts import FirewallRule, Host
-from pgha.secrets import Secrets
-from pgha.tasks import command
+from pgha.facts.firewall import CloudInit
+from pgha.facts.network import ConnectionErrors
+from pgha.model.cluster import Cluster, Node
+from pgha.model.hosts import FirewallRule, Host
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import command
+from pgha.operations import run
+from pgha.operations.checks.patroni import way_back_on
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.util.reading import read
 
 Connections = Mapping[str, Mapping[str, bool]]
 """By source host: whether it could connect to each "address:port"."""

@@ -2,13 +2,13 @@
 
 from collections.abc import Mapping
 
-from agents.early_failover.status import UNIT
-from facts.gate import Gate, GateState
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.patroni.early_failover import BLOCKED_HINT, FAILING_HINT
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
+from pgha.agents.early_failover.status import UNIT
+from pgha.facts.gate import Gate, GateState
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.patroni.early_failover import BLOCKED_HINT, FAILING_HINT
+from pgha.operations.util.reading import read
 
 
 def collect(node: Node, _: Secrets) -> object:

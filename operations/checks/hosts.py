@@ -4,25 +4,25 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from facts.host import FreeSpace
-from facts.packages import PackageUpdates
-from facts.selinux import SelinuxDenials
-from facts.services import OutdatedServices
-from facts.together import Request
-from operations import packages
-from operations.checks.result import NOTHING, CheckResult
-from operations.monitoring.own_metrics import written_directories
-from operations.packages import CLUSTER_SOFTWARE
-from operations.util import selinux
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.procedures.upgrade.minor import Update, own_packages
-from pgha.secrets import Secrets
-from pgha.settings.stores import S3Store
-from pgha.systems.versions import NEWER_HINT, UNTESTED_HINT, Feature, Program, untested
-from pgha.tasks import command
-from pgha.text import count
-from pgha.tls import CA_FILE
+from pgha.facts.host import FreeSpace
+from pgha.facts.packages import PackageUpdates
+from pgha.facts.selinux import SelinuxDenials
+from pgha.facts.services import OutdatedServices
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.procedures.upgrade.minor import Update, own_packages
+from pgha.model.secrets import Secrets
+from pgha.model.settings.stores import S3Store
+from pgha.model.systems.versions import NEWER_HINT, UNTESTED_HINT, Feature, Program, untested
+from pgha.model.tasks import command
+from pgha.model.text import count
+from pgha.model.tls import CA_FILE
+from pgha.operations import packages
+from pgha.operations.checks.result import NOTHING, CheckResult
+from pgha.operations.monitoring.own_metrics import written_directories
+from pgha.operations.packages import CLUSTER_SOFTWARE
+from pgha.operations.util import selinux
+from pgha.operations.util.reading import read
 
 WARNING, FAILURE = 15, 5  # percent; the alert DiskAlmostFull uses the same limit for a failure
 

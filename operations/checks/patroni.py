@@ -3,18 +3,18 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from facts.patroni import PatroniViews, View
-from facts.upgrades import MajorProgress
-from operations import run
-from operations.checks.etcd import leader_problems, membership_problems
-from operations.checks.result import CheckResult, result
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Cluster, Node
-from pgha.procedures.upgrade.major import MajorPlan
-from pgha.safety import PatroniMember, leader, promotable
-from pgha.secrets import Secrets
-from pgha.tasks import command
-from pgha.text import size
+from pgha.facts.patroni import PatroniViews, View
+from pgha.facts.upgrades import MajorProgress
+from pgha.model.cluster import Cluster, Node
+from pgha.model.procedures.upgrade.major import MajorPlan
+from pgha.model.safety import PatroniMember, leader, promotable
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import command
+from pgha.model.text import size
+from pgha.operations import run
+from pgha.operations.checks.etcd import leader_problems, membership_problems
+from pgha.operations.checks.result import CheckResult, result
+from pgha.operations.util.reading import read, read_if_up
 
 Views = Mapping[str, View | None]
 """By REST URL, how each member sees the cluster; None for a member that does not answer."""

@@ -2,17 +2,17 @@
 
 from collections.abc import Mapping, Sequence
 
-from facts.disks import Mounts, WalMounts
-from facts.postgresql import ReplayIsOverdue
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.patroni.dynamic_config import read_members
-from operations.patroni.members import NEAR_BYTES
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.safety import PatroniMember, leader
-from pgha.secrets import Secrets
-from pgha.tasks import command
-from pgha.text import listed, size
+from pgha.facts.disks import Mounts, WalMounts
+from pgha.facts.postgresql import ReplayIsOverdue
+from pgha.model.cluster import Cluster, Node
+from pgha.model.safety import PatroniMember, leader
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import command
+from pgha.model.text import listed, size
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.patroni.dynamic_config import read_members
+from pgha.operations.patroni.members import NEAR_BYTES
+from pgha.operations.util.reading import read
 
 
 def collect_zone(node: Node, _: Secrets) -> object:

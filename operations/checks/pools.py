@@ -3,16 +3,16 @@
 import shlex
 from collections.abc import Mapping, Sequence
 
-from facts.findings import Pools
-from facts.pgbouncer import PoolerMessages
-from facts.together import Request
-from operations.checks.result import CheckResult
-from operations.pgbouncer import SOCKET_DIR
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
-from pgha.sql import name_of
-from pgha.text import VERBATIM, count, some
+from pgha.facts.findings import Pools
+from pgha.facts.pgbouncer import PoolerMessages
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.model.sql import name_of
+from pgha.model.text import VERBATIM, count, some
+from pgha.operations.checks.result import CheckResult
+from pgha.operations.pgbouncer import SOCKET_DIR
+from pgha.operations.util.reading import read
 
 WAIT_SECONDS = 5
 NEED_SESSIONS = {

@@ -2,17 +2,17 @@
 
 from collections.abc import Mapping, Sequence
 
-from facts.host_needs import UNKNOWN
-from facts.postgresql import ParameterValues, Values
-from facts.upgrades import VersionedObjects
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.findings import host_needs
-from operations.patroni.tablespaces import directories, missing
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
-from pgha.settings.parameters import SAFE_VALUES, is_safe
-from pgha.text import some
+from pgha.facts.host_needs import UNKNOWN
+from pgha.facts.postgresql import ParameterValues, Values
+from pgha.facts.upgrades import VersionedObjects
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.model.settings.parameters import SAFE_VALUES, is_safe
+from pgha.model.text import some
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.findings import host_needs
+from pgha.operations.patroni.tablespaces import directories, missing
+from pgha.operations.util.reading import read, read_if_up
 
 UNDEFINED_FILE = "58P01"
 

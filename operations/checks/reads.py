@@ -1,26 +1,26 @@
 """What the health checks read of a host in any case. One command reads it in advance."""
 
-from facts.archive import WalQueue
-from facts.etcd import EtcdHealth
-from facts.firewall import CloudInit
-from facts.gate import GateState
-from facts.host import FreeSpace
-from facts.host_needs import HostLacks
-from facts.pgbackrest import PgbackrestInfo, ScheduledCheckResults
-from facts.postgresql import ParameterValues, TablespaceDirectories
-from facts.secrets import DeployedSecrets
-from facts.services import OutdatedServices
-from facts.tls import TrustedCertificates
-from facts.together import Request
-from facts.unfinished import OpenImports, Unfinished
-from facts.upgrades import VersionedObjects
-from operations import packages, run
-from operations.checks import hosts, pools
-from operations.monitoring.own_metrics import written_directories
-from operations.pgbackrest import inspection
-from operations.tls import certificates
-from pgha.cluster import Node
-from pgha.settings.parameters import SAFE_VALUES
+from pgha.facts.archive import WalQueue
+from pgha.facts.etcd import EtcdHealth
+from pgha.facts.firewall import CloudInit
+from pgha.facts.gate import GateState
+from pgha.facts.host import FreeSpace
+from pgha.facts.host_needs import HostLacks
+from pgha.facts.pgbackrest import PgbackrestInfo, ScheduledCheckResults
+from pgha.facts.postgresql import ParameterValues, TablespaceDirectories
+from pgha.facts.secrets import DeployedSecrets
+from pgha.facts.services import OutdatedServices
+from pgha.facts.tls import TrustedCertificates
+from pgha.facts.together import Request
+from pgha.facts.unfinished import OpenImports, Unfinished
+from pgha.facts.upgrades import VersionedObjects
+from pgha.model.cluster import Node
+from pgha.model.settings.parameters import SAFE_VALUES
+from pgha.operations import packages, run
+from pgha.operations.checks import hosts, pools
+from pgha.operations.monitoring.own_metrics import written_directories
+from pgha.operations.pgbackrest import inspection
+from pgha.operations.tls import certificates
 
 QUERIES = (GateState, TablespaceDirectories, WalQueue)
 

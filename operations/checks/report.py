@@ -10,14 +10,14 @@ from typing import Any
 import click
 from pyinfra import host, state
 
-from facts.services import LastError
-from operations import operation, run
-from operations.checks.result import Check, CheckResult, Readings, result
-from operations.util.failures import AGAIN, main_lines
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.text import wrapped
+from pgha.facts.services import LastError
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.text import wrapped
+from pgha.operations import operation, run
+from pgha.operations.checks.result import Check, CheckResult, Readings, result
+from pgha.operations.util.failures import AGAIN, main_lines
+from pgha.operations.util.reading import read
 
 COLORS = {"ok": "green", "failed": "red", "warning": "yellow", "skipped": "blue"}
 MARGIN, NAME, STATUS = "  ", 17, 9

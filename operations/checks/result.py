@@ -5,8 +5,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
 
 Status = Literal["ok", "warning", "failed", "skipped"]
 

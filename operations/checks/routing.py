@@ -2,15 +2,20 @@
 
 from collections.abc import Mapping, Sequence
 
-from facts.network import InterfaceOf, Session
-from operations.checks.patroni import answering_members, healthy_replicas, read_views, way_back_on
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.haproxy import connect
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.hosts import REPORTS
-from pgha.safety import PatroniMember, leader
-from pgha.secrets import Secrets
+from pgha.facts.network import InterfaceOf, Session
+from pgha.model.cluster import Cluster, Node
+from pgha.model.hosts import REPORTS
+from pgha.model.safety import PatroniMember, leader
+from pgha.model.secrets import Secrets
+from pgha.operations.checks.patroni import (
+    answering_members,
+    healthy_replicas,
+    read_views,
+    way_back_on,
+)
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.haproxy import connect
+from pgha.operations.util.reading import read
 
 # A replica that answers no connection gets more rounds: HAProxy also distributes other clients'
 # connections.

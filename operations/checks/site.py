@@ -3,14 +3,14 @@
 from collections.abc import Sequence
 from typing import Any
 
-from agents.site_guard.lag import Lag
-from facts.sites import Sites
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.patroni.site import missing_slots, read_sites
-from pgha import sites
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
-from pgha.sites import site_report
+from pgha.agents.site_guard.lag import Lag
+from pgha.facts.sites import Sites
+from pgha.model import sites
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.model.sites import site_report
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.patroni.site import missing_slots, read_sites
 
 HINT = 'See "A site does not follow" in docs/sites.md.'
 

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator, Mapping
 
-from facts.databases import LogicalSlot, LogicalSlots, MemberSlots
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.databases import slots
-from pgha.secrets import Secrets
-from pgha.text import some
+from pgha.facts.databases import LogicalSlot, LogicalSlots, MemberSlots
+from pgha.model.cluster import Cluster, Node
+from pgha.model.databases import slots
+from pgha.model.secrets import Secrets
+from pgha.model.text import some
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.util.reading import read
 
 
 def collect(node: Node, _: Secrets) -> object:

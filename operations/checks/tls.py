@@ -5,18 +5,14 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from math import inf
 
-from facts.tls import CertificateFiles, ServiceCertificates, TrustedCertificates
-from operations.checks.result import NOTHING, CheckResult, result
-from operations.tls import company
-from operations.tls.certificates import stale_ports
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets, ca_rotation
-from pgha.secrets.ca_rotation import Stage
-from pgha.tasks import command
-from pgha.text import count, some
-from pgha.tls import (
+from pgha.facts.tls import CertificateFiles, ServiceCertificates, TrustedCertificates
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets, ca_rotation
+from pgha.model.secrets.ca_rotation import Stage
+from pgha.model.tasks import command
+from pgha.model.text import count, some
+from pgha.model.tls import (
     CA_FILE,
     CertificateAuthority,
     ServiceIdentity,
@@ -25,6 +21,10 @@ from pgha.tls import (
     mismatch,
     utc_now,
 )
+from pgha.operations.checks.result import NOTHING, CheckResult, result
+from pgha.operations.tls import company
+from pgha.operations.tls.certificates import stale_ports
+from pgha.operations.util.reading import read
 
 # In its last tls_certificate_days a CA signs shorter and shorter certificates. The same time again
 # is for giving the next CA to every client.

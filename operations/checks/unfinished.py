@@ -2,13 +2,13 @@
 
 from collections.abc import Mapping
 
-from facts.unfinished import OpenImports, Unfinished
-from operations.checks.result import NOTHING, CheckResult
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.procedures import states
-from pgha.secrets import Secrets
-from pgha.tasks import NONE, WAY_BACK
+from pgha.facts.unfinished import OpenImports, Unfinished
+from pgha.model.cluster import Cluster, Node
+from pgha.model.procedures import states
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import NONE, WAY_BACK
+from pgha.operations.checks.result import NOTHING, CheckResult
+from pgha.operations.util.reading import read
 
 
 def collect(node: Node, _: Secrets) -> object:

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
-from facts.patroni import PatroniStatus
-from facts.watchdog import Watchdog
-from operations.checks.result import NOTHING, CheckResult
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.watchdog import Watchdog
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.operations.checks.result import NOTHING, CheckResult
+from pgha.operations.util.reading import read
 
 PROBLEMS = {
     None: "could not read the watchdog of {}",

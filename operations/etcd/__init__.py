@@ -2,11 +2,11 @@
 
 from pyinfra import host
 
-from operations import run
-from operations.etcd import auth, members, outdated, peers
-from pgha.cluster import Node
-from pgha.secrets import Secrets
-from pgha.tls import ETCD_PEER_NAME
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.model.tls import ETCD_PEER_NAME
+from pgha.operations import run
+from pgha.operations.etcd import auth, members, outdated, peers
 
 
 def deploy(node: Node, secrets: Secrets) -> None:

@@ -16,19 +16,19 @@ from dataclasses import replace
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.etcd import EtcdAuthEnabled, EtcdUserNames, EtcdUsers
-from operations import Commands, operation, run
-from operations.util import files
-from operations.util.errors import refuse_or_skip
-from operations.util.files import File
-from operations.util.reading import read, read_if_up
-from operations.util.screen import say
-from operations.util.wait import retry
-from pgha.cluster import ETCDCTL, Cluster, Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.tasks import option
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.facts.etcd import EtcdAuthEnabled, EtcdUserNames, EtcdUsers
+from pgha.model.cluster import ETCDCTL, Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import option
+from pgha.model.tls import CA_FILE, ServiceIdentity
+from pgha.operations import Commands, operation, run
+from pgha.operations.util import files
+from pgha.operations.util.errors import refuse_or_skip
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.screen import say
+from pgha.operations.util.wait import retry
 
 # What Secrets.etcd_root_user and Secrets.etcd_patroni_user look like, for any password.
 GENERATED_NAME = re.compile(r"(root|patroni)-[0-9a-f]{8}")

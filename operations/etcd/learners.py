@@ -8,12 +8,12 @@ from collections.abc import Sequence
 
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.etcd import EtcdMembers
-from operations import Commands
-from operations.util.reading import read
-from operations.util.wait import retry
-from pgha.cluster import ETCDCTL, Node
-from pgha.safety import EtcdMember
+from pgha.facts.etcd import EtcdMembers
+from pgha.model.cluster import ETCDCTL, Node
+from pgha.model.safety import EtcdMember
+from pgha.operations import Commands
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import retry
 
 # etcd refuses the promotion until the learner has started, and has all data.
 TRIES = 120

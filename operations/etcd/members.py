@@ -18,20 +18,13 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError
 
-from facts.etcd import EtcdMembers, EtcdVotes
-from facts.files import ComponentState, FilesAndUnits
-from operations import Commands, operation, run
-from operations.etcd import auth, learners
-from operations.util import files
-from operations.util.errors import ABOVE
-from operations.util.files import Directory, File
-from operations.util.reading import read
-from operations.util.wait import look_at, retry, wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.metrics import PORTS
-from pgha.safety import (
+from pgha.facts.etcd import EtcdMembers, EtcdVotes
+from pgha.facts.files import ComponentState, FilesAndUnits
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.metrics import PORTS
+from pgha.model.safety import (
     EtcdLocal,
     EtcdMember,
     EtcdStart,
@@ -39,7 +32,14 @@ from pgha.safety import (
     require_etcd_answers,
     would_lose_quorum,
 )
-from pgha.tls import CA_FILE, ETCD_PEER_NAME, ServiceIdentity
+from pgha.model.tls import CA_FILE, ETCD_PEER_NAME, ServiceIdentity
+from pgha.operations import Commands, operation, run
+from pgha.operations.etcd import auth, learners
+from pgha.operations.util import files
+from pgha.operations.util.errors import ABOVE
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import look_at, retry, wait_until
 
 UNIT = "etcd.service"
 DROP_IN = f"/etc/systemd/system/{UNIT}.d/pgha.conf"

@@ -7,14 +7,14 @@ worthless then, and the member has to be replaced like one that has lost its dat
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.etcd import EtcdVotes
-from facts.services import LastError
-from operations import Commands, operation
-from operations.etcd.members import UNIT
-from operations.util.reading import read
-from operations.util.screen import say
-from pgha.cluster import Node
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.etcd import EtcdVotes
+from pgha.facts.services import LastError
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation
+from pgha.operations.etcd.members import UNIT
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
 
 # etcd's own words, when the leader has committed more than this member has.
 SET_BACK = "Was the raft log corrupted, truncated, or lost?"

@@ -8,14 +8,14 @@ begins to require the name only in a run that has given it to all members before
 
 from typing import NamedTuple
 
-from facts.etcd import AcceptedPeers, EtcdMembers, EtcdVotes
-from facts.together import Request
-from operations import run
-from operations.etcd.members import DROP_IN
-from operations.util.reading import read, read_if_up
-from operations.util.run_state import once
-from pgha.cluster import Cluster, Node
-from pgha.safety import would_lose_quorum
+from pgha.facts.etcd import AcceptedPeers, EtcdMembers, EtcdVotes
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.safety import would_lose_quorum
+from pgha.operations import run
+from pgha.operations.etcd.members import DROP_IN
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.run_state import once
 
 
 class Peers(NamedTuple):

@@ -7,9 +7,9 @@ from typing import Any
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from agents import findings as agent
-from agents.early_failover.settings import PRE_PROMOTE
-from agents.findings.model import (
+from pgha.agents import findings as agent
+from pgha.agents.early_failover.settings import PRE_PROMOTE
+from pgha.agents.findings.model import (
     PROGRAM,
     SETTINGS,
     STATE,
@@ -18,15 +18,15 @@ from agents.findings.model import (
     Report,
     Settings,
 )
-from facts.findings import ClientAddresses, MemberFindings, Scope
-from operations import Commands, operation, run
-from operations.pgbackrest.hosts import SPOOL, push_configs
-from operations.util import files, programs, services
-from operations.util.files import Directory, File
-from operations.util.reading import read, read_if_up
-from pgha.cluster import ARCHIVE_PUSH, SOCKET_DIR, Cluster, Node
-from pgha.settings.databases import present
-from pgha.text import some
+from pgha.facts.findings import ClientAddresses, MemberFindings, Scope
+from pgha.model.cluster import ARCHIVE_PUSH, SOCKET_DIR, Cluster, Node
+from pgha.model.settings.databases import present
+from pgha.model.text import some
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest.hosts import SPOOL, push_configs
+from pgha.operations.util import files, programs, services
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read, read_if_up
 
 OF_SERVER = ("connections", "locks", "transactions", "logins", "configuration", "replication")
 OF_DATABASE = ("sequences", "tables")

@@ -4,12 +4,12 @@ from collections.abc import Mapping, Sequence
 
 import gevent
 
-from agents.findings.model import TAKE_OVER, Unmet
-from facts.host_needs import UNKNOWN, HostLacks, Lack
-from operations.util.reading import read_if_up
-from pgha.cluster import Node
-from pgha.diagnosis.readiness import UNTESTED
-from pgha.safety import PatroniMember, promotable
+from pgha.agents.findings.model import TAKE_OVER, Unmet
+from pgha.facts.host_needs import UNKNOWN, HostLacks, Lack
+from pgha.model.cluster import Node
+from pgha.model.diagnosis.readiness import UNTESTED
+from pgha.model.safety import PatroniMember, promotable
+from pgha.operations.util.reading import read_if_up
 
 PACKAGE = "Add its package to postgresql_packages, and deploy."
 REPLACED = 'If an upgrade has replaced it, see "Install minor releases" in docs/upgrades.md.'

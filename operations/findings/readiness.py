@@ -6,24 +6,24 @@ from typing import Any
 
 import gevent
 
-from agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
-from agents.findings.needs import NETWORK
-from facts.readiness import FailedLogins, UnmetNeeds
-from facts.together import Request
-from operations import guards, run
-from operations.findings import host_needs
-from operations.util import connection
-from operations.util.reading import read_if_up
-from operations.util.screen import tell
-from operations.util.wait import within
-from pgha.cluster import Cluster, Node
-from pgha.diagnosis import readiness
-from pgha.diagnosis.readiness import NOT_RUN
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.safety import PatroniMember
-from pgha.text import size
-from pgha.tls import PATRONI_CURL, ServiceIdentity
+from pgha.agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
+from pgha.agents.findings.needs import NETWORK
+from pgha.facts.readiness import FailedLogins, UnmetNeeds
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.diagnosis import readiness
+from pgha.model.diagnosis.readiness import NOT_RUN
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.safety import PatroniMember
+from pgha.model.text import size
+from pgha.model.tls import PATRONI_CURL, ServiceIdentity
+from pgha.operations import guards, run
+from pgha.operations.findings import host_needs
+from pgha.operations.util import connection
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.screen import tell
+from pgha.operations.util.wait import within
 
 PATIENT_SECONDS = 15  # for a member that has just started
 

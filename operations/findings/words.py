@@ -4,9 +4,9 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-from agents.findings.model import LEVELS, Finding, Report
-from pgha.postgres.session import dbname
-from pgha.text import VERBATIM
+from pgha.agents.findings.model import LEVELS, Finding, Report
+from pgha.model.postgres.session import dbname
+from pgha.model.text import VERBATIM
 
 SHOWN_PER_KIND = 3
 # Of the statements in a database, only these run no function of its owner as the caller.

@@ -8,18 +8,18 @@ from collections.abc import Sequence
 
 from pyinfra import host, state
 
-from facts.firewall import OtherFirewall
-from facts.network import ConnectionErrors
-from operations import Commands, operation, run
-from operations.firewall import firewalld, nftables, ufw
-from operations.util import files
-from operations.util.errors import ABOVE
-from operations.util.reading import read
-from operations.util.run_state import per_run
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.hosts import FirewallRule, cidrs, unique
-from pgha.tls import CA_FILE
+from pgha.facts.firewall import OtherFirewall
+from pgha.facts.network import ConnectionErrors
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import FirewallRule, cidrs, unique
+from pgha.model.tls import CA_FILE
+from pgha.operations import Commands, operation, run
+from pgha.operations.firewall import firewalld, nftables, ufw
+from pgha.operations.util import files
+from pgha.operations.util.errors import ABOVE
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
 
 _untried = per_run(set[str])
 """The hosts whose rules have changed, or that have never completed a deploy."""

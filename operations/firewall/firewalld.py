@@ -8,12 +8,12 @@ from collections.abc import Sequence
 
 from pyinfra.api import StringCommand
 
-from operations import Commands
-from operations.util import files
-from operations.util.files import File
-from pgha.cluster import Node
-from pgha.hosts import FirewallRule
-from pgha.metrics import PROMETHEUS_PORT
+from pgha.model.cluster import Node
+from pgha.model.hosts import FirewallRule
+from pgha.model.metrics import PROMETHEUS_PORT
+from pgha.operations import Commands
+from pgha.operations.util import files
+from pgha.operations.util.files import File
 
 PROGRAM, UNIT = "/usr/sbin/firewalld", "firewalld.service"
 POLICY = "/etc/firewalld/policies/pgha.xml"

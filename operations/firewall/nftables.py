@@ -2,13 +2,13 @@
 
 from collections.abc import Sequence
 
-from operations import Commands
-from operations.firewall import firewalld
-from operations.util import files
-from operations.util.files import File
-from pgha.cluster import Node
-from pgha.hosts import FirewallRule
-from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
+from pgha.model.cluster import Node
+from pgha.model.hosts import FirewallRule
+from pgha.model.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
+from pgha.operations import Commands
+from pgha.operations.firewall import firewalld
+from pgha.operations.util import files
+from pgha.operations.util.files import File
 
 SCRIPT, UNIT = "/usr/local/sbin/pgha-firewall", "pgha-firewall.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"

@@ -4,12 +4,12 @@ from collections.abc import Sequence
 
 from pyinfra.api import StringCommand
 
-from facts.firewall import UfwRules
-from operations import Commands
-from operations.util.errors import readable
-from operations.util.reading import read
-from pgha.cluster import Node
-from pgha.hosts import FirewallRule
+from pgha.facts.firewall import UfwRules
+from pgha.model.cluster import Node
+from pgha.model.hosts import FirewallRule
+from pgha.operations import Commands
+from pgha.operations.util.errors import readable
+from pgha.operations.util.reading import read
 
 PROGRAM, COMMENT = "/usr/sbin/ufw", "pgha"
 # Linux limits the argument of `sh -c` to 128 KiB, which about 1,700 rules would fill.

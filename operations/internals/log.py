@@ -6,7 +6,7 @@ import re
 import click
 from typing_extensions import override
 
-from facts import MARK
+from pgha.facts import MARK
 
 OF_HOST = re.compile(r"\[(\S+)\] +(.*)")
 # What pyinfra and each fact print around the output of a command.

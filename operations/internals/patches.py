@@ -23,8 +23,8 @@ from pyinfra.connectors.util import (
 )
 from pyinfra.context import ctx_inventory, ctx_state
 
-from operations.internals.transport import Master, ThroughSsh
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations.internals.transport import Master, ThroughSsh
 
 # The password is the first line of stdin. sudo runs `printenv P` to get it, so it is in no file.
 # sudo-rs adds text to the prompt, so it gets a script that ignores its argument.

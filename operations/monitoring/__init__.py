@@ -5,11 +5,11 @@ Without a host in the group monitoring and without monitoring_networks, nothing 
 
 from pyinfra import host
 
-from operations import findings
-from operations.monitoring import exporters, own_metrics, server
-from operations.patroni import early_failover, site
-from pgha import metrics
-from pgha.cluster import Node
+from pgha.model import metrics
+from pgha.model.cluster import Node
+from pgha.operations import findings
+from pgha.operations.monitoring import exporters, own_metrics, server
+from pgha.operations.patroni import early_failover, site
 
 
 def deploy(node: Node) -> None:

@@ -8,16 +8,16 @@ from typing import Any
 import yaml
 from pyinfra.api import FunctionCommand
 
-from operations import Commands, operation, run
-from operations.monitoring import server
-from operations.util import files
-from operations.util.screen import say
-from pgha import alert_rules, dashboards
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets, store
-from pgha.tasks import option
-from pgha.tls import client_certificate, utc_now
+from pgha.model import alert_rules, dashboards
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets, store
+from pgha.model.tasks import option
+from pgha.model.tls import client_certificate, utc_now
+from pgha.operations import Commands, operation, run
+from pgha.operations.monitoring import server
+from pgha.operations.util import files
+from pgha.operations.util.screen import say
 
 OWN_FOLDER = Path("prometheus")  # in the current directory
 CONFIG, RULES = "prometheus.yml", "alerts.yml"

@@ -6,15 +6,15 @@ They answer over TLS, and only to clients with a certificate of the cluster's CA
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.postgresql import SERVICE, MonitoringRole
-from operations import Commands, operation, packages, pgbouncer, postgresql
-from operations.util import files, services
-from operations.util.files import File
-from operations.util.reading import read
-from pgha import metrics
-from pgha.cluster import SOCKET_DIR, Node
-from pgha.systems.versions import Feature
-from pgha.tls import CA_FILE, DIRECTORY, ServiceIdentity
+from pgha.facts.postgresql import SERVICE, MonitoringRole
+from pgha.model import metrics
+from pgha.model.cluster import SOCKET_DIR, Node
+from pgha.model.systems.versions import Feature
+from pgha.model.tls import CA_FILE, DIRECTORY, ServiceIdentity
+from pgha.operations import Commands, operation, packages, pgbouncer, postgresql
+from pgha.operations.util import files, services
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
 
 ROLE = "monitoring"
 QUERIES = f"{DIRECTORY}/postgres-queries.yml"

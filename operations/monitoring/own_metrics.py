@@ -3,16 +3,16 @@
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from agents.findings import model
-from facts.archive import WalDisk
-from facts.as_owner import AS_OWNER
-from facts.host import FreeSpace
-from operations import Commands, operation
-from operations.pgbackrest.hosts import SPOOL
-from operations.pgbackrest.repositories import UNITS, local_directories
-from operations.util import files, services, textfiles
-from operations.util.files import File
-from pgha.cluster import Node
+from pgha.agents.findings import model
+from pgha.facts.archive import WalDisk
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.host import FreeSpace
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation
+from pgha.operations.pgbackrest.hosts import SPOOL
+from pgha.operations.pgbackrest.repositories import UNITS, local_directories
+from pgha.operations.util import files, services, textfiles
+from pgha.operations.util.files import File
 
 DISKS, DISK_METRICS = "/usr/local/sbin/pgha-disks", "/run/pgha-disks/metrics"
 UNIT = "pgha-disks.service"

@@ -8,19 +8,19 @@ from pathlib import Path
 
 import yaml
 
-from operations import Commands, operation, run
-from operations.monitoring.exporters import drop_in
-from operations.pgbackrest import restore_test
-from operations.util import files, services
-from operations.util.files import File
-from pgha import alert_rules, dashboards
-from pgha.cluster import Cluster, Node
-from pgha.dashboards import DASHBOARDS
-from pgha.diagnosis import readiness_queries
-from pgha.errors import ClusterError
-from pgha.inventory import slot_name
-from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.model import alert_rules, dashboards
+from pgha.model.cluster import Cluster, Node
+from pgha.model.dashboards import DASHBOARDS
+from pgha.model.diagnosis import readiness_queries
+from pgha.model.errors import ClusterError
+from pgha.model.inventory import slot_name
+from pgha.model.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
+from pgha.model.tls import CA_FILE, ServiceIdentity
+from pgha.operations import Commands, operation, run
+from pgha.operations.monitoring.exporters import drop_in
+from pgha.operations.pgbackrest import restore_test
+from pgha.operations.util import files, services
+from pgha.operations.util.files import File
 
 CONFIG, RULES = "/etc/prometheus/prometheus.yml", "/etc/prometheus/pgha-alerts.yml"
 PAGES = "/etc/prometheus/pgha-pages"  # Prometheus serves them below /consoles/

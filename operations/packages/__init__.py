@@ -7,19 +7,19 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError
 
-from facts.packages import AvailablePackages, HeldPackages, InstalledPackages
-from facts.together import Request
-from operations import Commands, operation, record
-from operations.packages import apt, diversions, dnf, footprint, side_effects
-from operations.util.reading import read
-from pgha import metrics
-from pgha.cluster import Node
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.hosts import GROUPS
-from pgha.settings.stores import Bucket
-from pgha.systems.extensions import to_install
-from pgha.systems.versions import Feature, Program, numbers, refuse_old
+from pgha.facts.packages import AvailablePackages, HeldPackages, InstalledPackages
+from pgha.facts.together import Request
+from pgha.model import metrics
+from pgha.model.cluster import Node
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import GROUPS
+from pgha.model.settings.stores import Bucket
+from pgha.model.systems.extensions import to_install
+from pgha.model.systems.versions import Feature, Program, numbers, refuse_old
+from pgha.operations import Commands, operation, record
+from pgha.operations.packages import apt, diversions, dnf, footprint, side_effects
+from pgha.operations.util.reading import read
 
 # An upgrade of these restarts a service of the cluster, or makes two hosts incompatible.
 CLUSTER_SOFTWARE = (

@@ -4,12 +4,12 @@ import re
 
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.packages import AptSources
-from operations import Commands
-from operations.util import files
-from operations.util.files import File
-from operations.util.reading import read
-from pgha.cluster import Node
+from pgha.facts.packages import AptSources
+from pgha.model.cluster import Node
+from pgha.operations import Commands
+from pgha.operations.util import files
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
 
 # Waits up to ten minutes for another apt, such as a new host's first daily update. apt itself waits
 # only for dpkg's lock, not for the locks of its package lists and its cache.

@@ -8,9 +8,9 @@ package's file next to ours, as FILE.distrib. rpm always keeps changed files.
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.packages import DivertedFiles
-from operations import Commands, operation
-from operations.util.reading import read
+from pgha.facts.packages import DivertedFiles
+from pgha.operations import Commands, operation
+from pgha.operations.util.reading import read
 
 # By package, the file of its own that a deploy overwrites.
 FILES = {

@@ -4,11 +4,11 @@ import shlex
 
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.packages import DnfEffects, InstalledPackages, Transaction
-from operations import Commands
-from operations.util import selinux
-from operations.util.reading import read
-from pgha.cluster import Node
+from pgha.facts.packages import DnfEffects, InstalledPackages, Transaction
+from pgha.model.cluster import Node
+from pgha.operations import Commands
+from pgha.operations.util import selinux
+from pgha.operations.util.reading import read
 
 # PGDG signs its ARM packages with another key.
 PGDG_KEY = "PGDG-RPM-GPG-KEY-$(uname -m | sed -n 's/aarch64/AARCH64-/p')RHEL"

@@ -1,4 +1,4 @@
-"""Write down what deploys bring to a host. See pgha/deploy/footprint.py."""
+"""Write down what deploys bring to a host. See pgha/model/deploy/footprint.py."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -6,18 +6,18 @@ from dataclasses import replace
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.footprint import AllPackages, HostOrigins, Origins
-from facts.packages import InstalledPackages
-from operations import Commands, operation
-from operations.packages import apt, diversions
-from operations.util import files
-from operations.util.errors import readable
-from operations.util.files import File
-from operations.util.reading import read
-from pgha.cluster import Node
-from pgha.deploy import footprint
-from pgha.deploy.footprint import ACCOUNTS, FILE, ORIGINALS, Footprint
-from pgha.tls import CA_FILE
+from pgha.facts.footprint import AllPackages, HostOrigins, Origins
+from pgha.facts.packages import InstalledPackages
+from pgha.model.cluster import Node
+from pgha.model.deploy import footprint
+from pgha.model.deploy.footprint import ACCOUNTS, FILE, ORIGINALS, Footprint
+from pgha.model.tls import CA_FILE
+from pgha.operations import Commands, operation
+from pgha.operations.packages import apt, diversions
+from pgha.operations.util import files
+from pgha.operations.util.errors import readable
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
 
 # By package, the file that a deploy overwrites.
 OVERWRITTEN = {

@@ -3,13 +3,13 @@
 It removes none. A new package may need a newer version of another one, which the plan names.
 """
 
-from facts.packages import AptEffects, Transaction
-from operations.packages import dnf
-from operations.util.reading import read
-from operations.util.run_state import per_run
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.text import listed
+from pgha.facts.packages import AptEffects, Transaction
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.text import listed
+from pgha.operations.packages import dnf
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
 
 planned = per_run(dict[str, Transaction])
 """By host, what the plan of this deploy is based on."""

@@ -5,16 +5,16 @@ from collections.abc import Sequence
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.packages import HeldPackages, PackageUpdates
-from facts.services import REBOOT_REQUIRED
-from operations import Commands, operation, packages
-from operations.packages.apt import APT
-from operations.util import files, units
-from operations.util.files import File
-from operations.util.reading import read
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.procedures.upgrade.minor import Update, own_packages
+from pgha.facts.packages import HeldPackages, PackageUpdates
+from pgha.facts.services import REBOOT_REQUIRED
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.upgrade.minor import Update, own_packages
+from pgha.operations import Commands, operation, packages
+from pgha.operations.packages.apt import APT
+from pgha.operations.util import files, units
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
 
 SCRIPT, UNIT = "/usr/local/sbin/pgha-install-updates", "pgha-install-updates"
 # By family. An interrupted run may have left an installation that is still going on.

@@ -3,8 +3,10 @@
 Nothing here restarts a running member with systemctl: that could cause a failover.
 """
 
-from operations import findings, pgbouncer, pools, postgresql, record, run
-from operations.patroni import (
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.operations import findings, pgbouncer, pools, postgresql, record, run
+from pgha.operations.patroni import (
     dynamic_config,
     early_failover,
     failover_slots,
@@ -14,10 +16,8 @@ from operations.patroni import (
     site,
     zone,
 )
-from operations.postgresql import databases, deleted_roles
-from operations.util import selinux
-from pgha.cluster import Node
-from pgha.secrets import Secrets
+from pgha.operations.postgresql import databases, deleted_roles
+from pgha.operations.util import selinux
 
 
 def deploy(node: Node, secrets: Secrets) -> None:

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable
 
-from facts.additions import DataAdditions
-from operations.util.reading import read_if_up
-from pgha.cluster import Cluster
-from pgha.text import every
+from pgha.facts.additions import DataAdditions
+from pgha.model.cluster import Cluster
+from pgha.model.text import every
+from pgha.operations.util.reading import read_if_up
 
 WAL_LINK = "pg_wal -> "
 

@@ -12,24 +12,16 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from agents.site_guard.protocol import KEY, Site
-from facts.patroni import Applied, AppliedConfiguration, PatroniConfig, PatroniStatus
-from facts.pgbouncer import Checkpoint
-from facts.postgresql import AlteredParameters
-from facts.services import LastError
-from facts.together import Request
-from operations import Commands, guards, operation, pools, run
-from operations.findings import readiness
-from operations.patroni import failover_slots, next_start
-from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT, UNIT, wait_for_member
-from operations.util.errors import refuse_or_skip
-from operations.util.reading import read, read_if_up
-from operations.util.screen import say
-from operations.util.wait import Seen, look_at, retry, wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.postgres.patroni_config import dynamic_configuration, merge, names_statements
-from pgha.safety import (
+from pgha.agents.site_guard.protocol import KEY, Site
+from pgha.facts.patroni import Applied, AppliedConfiguration, PatroniConfig, PatroniStatus
+from pgha.facts.pgbouncer import Checkpoint
+from pgha.facts.postgresql import AlteredParameters
+from pgha.facts.services import LastError
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.patroni_config import dynamic_configuration, merge, names_statements
+from pgha.model.safety import (
     PatroniMember,
     can_spare,
     leader,
@@ -37,8 +29,16 @@ from pgha.safety import (
     promotable,
     switchover_candidate,
 )
-from pgha.systems.logs import Cause
-from pgha.systems.platforms import Platform
+from pgha.model.systems.logs import Cause
+from pgha.model.systems.platforms import Platform
+from pgha.operations import Commands, guards, operation, pools, run
+from pgha.operations.findings import readiness
+from pgha.operations.patroni import failover_slots, next_start
+from pgha.operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT, UNIT, wait_for_member
+from pgha.operations.util.errors import refuse_or_skip
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.screen import say
+from pgha.operations.util.wait import Seen, look_at, retry, wait_until
 
 # Patroni reloads in its next loop, and looks for pending restarts a second later.
 FLAGGED_SECONDS = 60.0

@@ -8,19 +8,19 @@ import re
 from pathlib import Path
 from typing import Any
 
-from agents import early_failover
-from agents.early_failover import fence, settings, status
-from agents.early_failover.settings import ARCHIVE_OUTAGE, PRE_PROMOTE, TIMELINES, Settings
-from facts import sites
-from facts.gate import GateState
-from facts.postgresql import SUSPENDED_TIMEOUT
-from operations import Commands, operation, run
-from operations.util import files, programs, services, textfiles
-from operations.util.files import File
-from operations.util.reading import read_if_up
-from pgha.cluster import ARCHIVE_PUSH, SOCKET_DIR, Node
-from pgha.secrets import Secrets
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.agents import early_failover
+from pgha.agents.early_failover import fence, settings, status
+from pgha.agents.early_failover.settings import ARCHIVE_OUTAGE, PRE_PROMOTE, TIMELINES, Settings
+from pgha.facts import sites
+from pgha.facts.gate import GateState
+from pgha.facts.postgresql import SUSPENDED_TIMEOUT
+from pgha.model.cluster import ARCHIVE_PUSH, SOCKET_DIR, Node
+from pgha.model.secrets import Secrets
+from pgha.model.tls import CA_FILE, ServiceIdentity
+from pgha.operations import Commands, operation, run
+from pgha.operations.util import files, programs, services, textfiles
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read_if_up
 
 UNIT = status.UNIT
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"

@@ -6,20 +6,20 @@ from contextlib import suppress
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.databases import AdvancedSlots, LogicalSlot, LogicalSlots
-from facts.patroni import PatroniConfig
-from operations import Commands, operation, packages, run
-from operations.postgresql.databases import changed_slots
-from operations.util import files, services
-from operations.util.files import File
-from operations.util.reading import read
-from operations.util.run_state import once
-from operations.util.wait import wait_until
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.safety import PatroniMember
-from pgha.systems.versions import Feature
-from pgha.tasks import command
+from pgha.facts.databases import AdvancedSlots, LogicalSlot, LogicalSlots
+from pgha.facts.patroni import PatroniConfig
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.safety import PatroniMember
+from pgha.model.systems.versions import Feature
+from pgha.model.tasks import command
+from pgha.operations import Commands, operation, packages, run
+from pgha.operations.postgresql.databases import changed_slots
+from pgha.operations.util import files, services
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
+from pgha.operations.util.wait import wait_until
 
 SCRIPT, UNIT = "/usr/local/bin/pgha-failover-slots", "pgha-failover-slots.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"

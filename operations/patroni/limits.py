@@ -2,13 +2,13 @@
 
 from pyinfra import host, state
 
-from facts.postgresql import RoleAdditions, RoleLimits
-from facts.together import Request
-from operations import Commands, operation, postgresql
-from operations.pgbouncer import USER
-from operations.util.reading import read
-from operations.util.screen import say
-from pgha.cluster import Node
+from pgha.facts.postgresql import RoleAdditions, RoleLimits
+from pgha.facts.together import Request
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation, postgresql
+from pgha.operations.pgbouncer import USER
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
 
 ROLES = [*postgresql.SYSTEM_ROLES, USER]
 

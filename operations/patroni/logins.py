@@ -2,15 +2,15 @@
 
 from pyinfra import host
 
-from facts.postgresql import ReplicationLogin
-from operations import haproxy, operation
-from operations.patroni.dynamic_config import read_members
-from operations.patroni.members import UNIT as PATRONI
-from operations.util.reading import read
-from operations.util.wait import look_at, wait_until
-from pgha import safety
-from pgha.cluster import Node
-from pgha.secrets import Secrets
+from pgha.facts.postgresql import ReplicationLogin
+from pgha.model import safety
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.operations import haproxy, operation
+from pgha.operations.patroni.dynamic_config import read_members
+from pgha.operations.patroni.members import UNIT as PATRONI
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import look_at, wait_until
 
 # Patroni writes PostgreSQL's password file one loop after its reload.
 WRITTEN_SECONDS = 120.0

@@ -7,30 +7,30 @@ from pathlib import PurePosixPath
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from agents.common import wal
-from agents.common.origin import REWINDING
-from agents.early_failover import fence
-from agents.early_failover.settings import PRE_PROMOTE
-from facts.as_owner import AS_OWNER
-from facts.files import ComponentState
-from facts.patroni import PatroniCluster, PatroniStatus
-from facts.postgresql import ProcessedBytes, StoredVerifiers
-from facts.readiness import AccessRules
-from operations import Commands, operation, packages
-from operations.patroni import early_failover, site, wal_directory
-from operations.postgresql import SYSTEM_ROLES, deleted_roles
-from operations.util import files
-from operations.util.files import Directory, File
-from operations.util.reading import read
-from operations.util.wait import look_at, wait_until
-from pgha.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
-from pgha.postgres import member_config
-from pgha.postgres.access import pg_hba, pg_ident
-from pgha.postgres.patroni_config import WATCHDOG_MARGIN, bootstrap_configuration
-from pgha.safety import PatroniMember
-from pgha.secrets import Secrets
-from pgha.systems.versions import Feature
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.agents.common import wal
+from pgha.agents.common.origin import REWINDING
+from pgha.agents.early_failover import fence
+from pgha.agents.early_failover.settings import PRE_PROMOTE
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.files import ComponentState
+from pgha.facts.patroni import PatroniCluster, PatroniStatus
+from pgha.facts.postgresql import ProcessedBytes, StoredVerifiers
+from pgha.facts.readiness import AccessRules
+from pgha.model.cluster import CREATE_REPLICA, ETCDCTL, SOCKET_DIR, Cluster, Node
+from pgha.model.postgres import member_config
+from pgha.model.postgres.access import pg_hba, pg_ident
+from pgha.model.postgres.patroni_config import WATCHDOG_MARGIN, bootstrap_configuration
+from pgha.model.safety import PatroniMember
+from pgha.model.secrets import Secrets
+from pgha.model.systems.versions import Feature
+from pgha.model.tls import CA_FILE, ServiceIdentity
+from pgha.operations import Commands, operation, packages
+from pgha.operations.patroni import early_failover, site, wal_directory
+from pgha.operations.postgresql import SYSTEM_ROLES, deleted_roles
+from pgha.operations.util import files
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import look_at, wait_until
 
 UNIT, WAIT_NEW_LEADER = "patroni.service", "/usr/local/sbin/pgha-wait-new-leader"
 PG_REWIND = "/usr/local/bin/pgha-pg-rewind"

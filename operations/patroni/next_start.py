@@ -1,12 +1,12 @@
-"""Stop PostgreSQL only if it would start again. agents/findings/trial.py finds that out."""
+"""Stop PostgreSQL only if it would start again. pgha/agents/findings/trial.py finds that out."""
 
-from agents.findings.trial import REPAIR, UNDECIDED
-from facts.findings import StartError
-from operations import guards
-from operations.util.reading import read_if_up
-from operations.util.screen import tell
-from pgha.tasks import command
-from pgha.text import printable
+from pgha.agents.findings.trial import REPAIR, UNDECIDED
+from pgha.facts.findings import StartError
+from pgha.model.tasks import command
+from pgha.model.text import printable
+from pgha.operations import guards
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.screen import tell
 
 
 def require(*members: str) -> None:

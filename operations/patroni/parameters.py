@@ -11,21 +11,21 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api.exceptions import ConnectError
 
-from agents.findings.memory import shortage
-from facts.parameters import TemporaryInstance, start_script
-from facts.postgresql import ExistingNeeds
-from operations import operation, run
-from operations.util.reading import read, read_if_up
-from operations.util.run_state import per_run
-from pgha.cluster import Node
-from pgha.deploy import record
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.postgres import access, member_config, patroni_config
-from pgha.postgres.patroni_config import dynamic_configuration, new_parameters
-from pgha.postgres.requirements import require_for_data
-from pgha.systems import extensions
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.agents.findings.memory import shortage
+from pgha.facts.parameters import TemporaryInstance, start_script
+from pgha.facts.postgresql import ExistingNeeds
+from pgha.model.cluster import Node
+from pgha.model.deploy import record
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import access, member_config, patroni_config
+from pgha.model.postgres.patroni_config import dynamic_configuration, new_parameters
+from pgha.model.postgres.requirements import require_for_data
+from pgha.model.systems import extensions
+from pgha.model.tls import CA_FILE, ServiceIdentity
+from pgha.operations import operation, run
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.run_state import per_run
 
 _tested = per_run(set[str])
 """The hosts whose parameters need no further test in this run."""

@@ -5,22 +5,22 @@ import json
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from agents import site_guard
-from agents.site_guard import settings
-from agents.site_guard.protocol import Site
-from facts.as_owner import AS_OWNER
-from facts.databases import LogicalSlots
-from facts.sites import PROGRAM, BothSites, Sites
-from operations import Commands, operation, packages, run
-from operations.util import files, programs, services, textfiles
-from operations.util.files import File
-from operations.util.reading import read_if_up
-from pgha.cluster import Cluster, Node
-from pgha.databases import slots
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.systems.versions import Feature
-from pgha.tls import ServiceIdentity
+from pgha.agents import site_guard
+from pgha.agents.site_guard import settings
+from pgha.agents.site_guard.protocol import Site
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.databases import LogicalSlots
+from pgha.facts.sites import PROGRAM, BothSites, Sites
+from pgha.model.cluster import Cluster, Node
+from pgha.model.databases import slots
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.systems.versions import Feature
+from pgha.model.tls import ServiceIdentity
+from pgha.operations import Commands, operation, packages, run
+from pgha.operations.util import files, programs, services, textfiles
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read_if_up
 
 UNIT = "pgha-site.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"

@@ -1,9 +1,9 @@
 """The directories of tablespaces, which PostgreSQL needs on every member but never creates."""
 
-from facts.postgresql import MissingDirectories, TablespaceDirectories
-from operations.util.reading import read_if_up
-from pgha.cluster import Node
-from pgha.errors import ClusterError
+from pgha.facts.postgresql import MissingDirectories, TablespaceDirectories
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.operations.util.reading import read_if_up
 
 
 def directories(node: Node) -> list[str]:

@@ -1,8 +1,8 @@
 """WAL on a disk of its own: templates/patroni/pgha-wal-directory.j2 explains the layout."""
 
-from operations.util import files
-from operations.util.files import Directory, File
-from pgha.cluster import WAL_DIRECTORY, Cluster, Node
+from pgha.model.cluster import WAL_DIRECTORY, Cluster, Node
+from pgha.operations.util import files
+from pgha.operations.util.files import Directory, File
 
 PREFIX = "pg_wal-"
 

@@ -5,19 +5,19 @@ Later deploys leave it where a failover or an administrator has put it.
 
 from pyinfra import host, state
 
-from operations import Commands, operation, record, run
-from operations.findings import readiness
-from operations.patroni import failover_slots
-from operations.patroni.dynamic_config import (
+from pgha.model.cluster import Node
+from pgha.model.safety import leader, plan_switchover
+from pgha.operations import Commands, operation, record, run
+from pgha.operations.findings import readiness
+from pgha.operations.patroni import failover_slots
+from pgha.operations.patroni.dynamic_config import (
     look_at_members,
     read_members,
     stopping,
     switchover_command,
 )
-from operations.patroni.members import LOOK_HINT
-from operations.util.wait import wait_until
-from pgha.cluster import Node
-from pgha.safety import leader, plan_switchover
+from pgha.operations.patroni.members import LOOK_HINT
+from pgha.operations.util.wait import wait_until
 
 
 def _is_new(node: Node) -> bool:

@@ -1,7 +1,9 @@
 """pgBackRest: WAL archiving, scheduled backups and their checks, and clones."""
 
-from operations import ssh_trust
-from operations.pgbackrest import (
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.operations import ssh_trust
+from pgha.operations.pgbackrest import (
     claim,
     clones,
     former,
@@ -13,9 +15,7 @@ from operations.pgbackrest import (
     restore_test,
     site,
 )
-from operations.util import selinux
-from pgha.cluster import Node
-from pgha.secrets import Secrets
+from pgha.operations.util import selinux
 
 
 def configure(node: Node, secrets: Secrets) -> None:

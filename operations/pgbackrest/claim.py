@@ -5,19 +5,19 @@ from uuid import uuid4
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.bucket import CLAIM, ID_FILE, Claim, ClusterId, OtherClaim
-from facts.pgbackrest import PgbackrestInfo
-from operations import Commands, operation, run
-from operations.pgbackrest import place
-from operations.pgbackrest.repositories import UNITS
-from operations.pgbackrest.restore_test import RESTORE_TEST
-from operations.util import files
-from operations.util.files import File
-from operations.util.reading import read, read_if_up
-from operations.util.run_state import once
-from operations.util.wait import wait_until
-from pgha.cluster import SOCKET_DIR, Cluster, Node
-from pgha.errors import ClusterError
+from pgha.facts.bucket import CLAIM, ID_FILE, Claim, ClusterId, OtherClaim
+from pgha.facts.pgbackrest import PgbackrestInfo
+from pgha.model.cluster import SOCKET_DIR, Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest import place
+from pgha.operations.pgbackrest.repositories import UNITS
+from pgha.operations.pgbackrest.restore_test import RESTORE_TEST
+from pgha.operations.util import files
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.run_state import once
+from pgha.operations.util.wait import wait_until
 
 UNIT = "pgha-claim.service"
 UNIT_FILE, UNREACHABLE = f"{UNITS}/{UNIT}", f"{SOCKET_DIR}/pgha-bucket-unreachable"

@@ -8,16 +8,16 @@ a backup, whatever it makes pgBackRest do.
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from operations import Commands, operation, ssh_trust
-from operations.pgbackrest import repositories
-from operations.util import files, selinux
-from operations.util.files import Directory, File
-from pgha.cluster import Cluster, Node
-from pgha.hosts import Host
-from pgha.secrets import Secrets
-from pgha.settings.backups import DirectSource, Source
-from pgha.settings.repositories import Posix
-from pgha.settings.stores import Options
+from pgha.model.cluster import Cluster, Node
+from pgha.model.hosts import Host
+from pgha.model.secrets import Secrets
+from pgha.model.settings.backups import DirectSource, Source
+from pgha.model.settings.repositories import Posix
+from pgha.model.settings.stores import Options
+from pgha.operations import Commands, operation, ssh_trust
+from pgha.operations.pgbackrest import repositories
+from pgha.operations.util import files, selinux
+from pgha.operations.util.files import Directory, File
 
 # On the repository host: the readers' user, its forced command, and pgBackRest's configuration.
 USER, HOME = "pgha-reader", "/var/lib/pgha-reader"

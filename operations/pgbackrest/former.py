@@ -3,13 +3,13 @@
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from operations import Commands, operation
-from operations.pgbackrest import claim, clones, repositories, turns
-from operations.pgbackrest.repositories import KEYS, RESTORE_TEST_CONFIG, UNITS
-from operations.util import files
-from operations.util.screen import say
-from pgha.cluster import Node
+from pgha.facts.as_owner import AS_OWNER
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation
+from pgha.operations.pgbackrest import claim, clones, repositories, turns
+from pgha.operations.pgbackrest.repositories import KEYS, RESTORE_TEST_CONFIG, UNITS
+from pgha.operations.util import files
+from pgha.operations.util.screen import say
 
 BACKUP_UNIT = f"{UNITS}/pgbackrest-backup@.service"
 

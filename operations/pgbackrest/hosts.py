@@ -9,22 +9,13 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from agents.common import origin
-from agents.early_failover.settings import TIMELINES
-from agents.early_failover.status import VOTED
-from facts.files import ComponentState
-from facts.pgbackrest import PgbackrestInfo, Repository
-from operations import Commands, operation, run
-from operations.pgbackrest import claim, repositories, site, turns
-from operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS, private
-from operations.util import failures, files, services, units
-from operations.util.errors import refuse_or_skip
-from operations.util.files import Directory, File
-from operations.util.reading import read
-from operations.util.screen import say
-from operations.util.wait import retry
-from pgha import sites
-from pgha.cluster import (
+from pgha.agents.common import origin
+from pgha.agents.early_failover.settings import TIMELINES
+from pgha.agents.early_failover.status import VOTED
+from pgha.facts.files import ComponentState
+from pgha.facts.pgbackrest import PgbackrestInfo, Repository
+from pgha.model import sites
+from pgha.model.cluster import (
     ARCHIVE_GET,
     ARCHIVE_PUSH,
     CREATE_REPLICA,
@@ -33,9 +24,18 @@ from pgha.cluster import (
     Cluster,
     Node,
 )
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest import claim, repositories, site, turns
+from pgha.operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS, private
+from pgha.operations.util import failures, files, services, units
+from pgha.operations.util.errors import refuse_or_skip
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
+from pgha.operations.util.wait import retry
 
 CONFIG, SPOOL = "/etc/pgbackrest.conf", "/var/spool/pgbackrest"
 CONFIG_DIRECTORY = "/etc/pgbackrest"  # of other tools; pgBackRest prefers it to CONFIG

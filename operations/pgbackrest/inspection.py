@@ -1,20 +1,20 @@
-"""Install and call agents/inspection, which finds the backups that cannot be restored."""
+"""Install and call pgha/agents/inspection, which finds the backups that cannot be restored."""
 
 import shlex
 from collections.abc import Iterable
 from itertools import pairwise
 from operator import itemgetter
 
-from agents import inspection as agent
-from facts.pgbackrest import INSPECT, WHOLE, Damage, LastInspection, RepositoryDamage
-from facts.pgbackrest import Repository as Catalog
-from facts.together import Request
-from operations import Commands, operation, run
-from operations.pgbackrest import repositories
-from operations.util import files, programs
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Cluster, Node
-from pgha.settings.repositories import MAIN, Posix
+from pgha.agents import inspection as agent
+from pgha.facts.pgbackrest import INSPECT, WHOLE, Damage, LastInspection, RepositoryDamage
+from pgha.facts.pgbackrest import Repository as Catalog
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.settings.repositories import MAIN, Posix
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest import repositories
+from pgha.operations.util import files, programs
+from pgha.operations.util.reading import read, read_if_up
 
 
 @operation("Install the inspection of backups")

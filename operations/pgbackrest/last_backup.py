@@ -3,15 +3,15 @@
 from datetime import UTC, datetime
 from operator import itemgetter
 
-from facts.pgbackrest import Damage, LastInspection, RepositoryDamage, RepositoryInfo
-from facts.together import Request
-from operations import run
-from operations.pgbackrest import inspection, place, repositories
-from operations.util import connection
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.settings.repositories import Posix
-from pgha.text import size
+from pgha.facts.pgbackrest import Damage, LastInspection, RepositoryDamage, RepositoryInfo
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.settings.repositories import Posix
+from pgha.model.text import size
+from pgha.operations import run
+from pgha.operations.pgbackrest import inspection, place, repositories
+from pgha.operations.util import connection
+from pgha.operations.util.reading import read
 
 CATALOG_SECONDS = 3
 INSPECTION_SECONDS = 5  # it looks at damage twice, with a pause

@@ -2,11 +2,11 @@
 
 from pyinfra.api import StringCommand
 
-from facts.as_owner import AS_OWNER
-from operations import Commands, operation
-from operations.pgbackrest import repositories, turns
-from operations.pgbackrest.restore_test import first_checks
-from pgha.cluster import Cluster, Node
+from pgha.facts.as_owner import AS_OWNER
+from pgha.model.cluster import Cluster, Node
+from pgha.operations import Commands, operation
+from pgha.operations.pgbackrest import repositories, turns
+from pgha.operations.pgbackrest.restore_test import first_checks
 
 ARCHIVE_CHECK = "pgha-check@archive.service"  # the other checks need no running cluster
 

@@ -3,18 +3,18 @@
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.bucket import ConfiguredBuckets
-from operations import Commands, operation, run
-from operations.pgbackrest import hosts, rclone, repositories
-from operations.pgbackrest.repositories import private
-from operations.util import files, units
-from operations.util.errors import readable
-from operations.util.files import File
-from operations.util.reading import read
-from operations.util.screen import say
-from pgha.cluster import Node
-from pgha.secrets import Secrets
-from pgha.settings.repositories import MAIN
+from pgha.facts.bucket import ConfiguredBuckets
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.model.settings.repositories import MAIN
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest import hosts, rclone, repositories
+from pgha.operations.pgbackrest.repositories import private
+from pgha.operations.util import files, units
+from pgha.operations.util.errors import readable
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
 
 UNIT, SCRIPT = "pgha-move-backups", "/usr/local/sbin/pgha-move-backups"
 NEXT_CONFIG = "/etc/pgha/pgbackrest-next.conf"  # exists until the move is complete

@@ -1,10 +1,10 @@
 """Where this run executes pgBackRest: on the repository host, or else on one of the members."""
 
-from facts.patroni import PatroniStatus
-from operations import run
-from operations.util.reading import read_if_up
-from operations.util.run_state import once
-from pgha.cluster import Cluster, Node
+from pgha.facts.patroni import PatroniStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.operations import run
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.run_state import once
 
 
 def name(cluster: Cluster, preferred: str = "") -> str:

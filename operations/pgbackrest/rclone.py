@@ -1,11 +1,11 @@
 """rclone copies a repository's files into a bucket, which pgBackRest has no command for."""
 
-from operations.pgbackrest.repositories import KEYS, private
-from operations.util.files import File
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.settings import bucket_requests
-from pgha.settings.stores import AzureStore, Bucket, S3Store
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.settings import bucket_requests
+from pgha.model.settings.stores import AzureStore, Bucket, S3Store
+from pgha.operations.pgbackrest.repositories import KEYS, private
+from pgha.operations.util.files import File
 
 CONFIG = "/etc/pgha/rclone.conf"
 

@@ -5,17 +5,17 @@ from collections.abc import Sequence
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.files import ComponentState
-from operations import run
-from operations.pgbackrest import turns
-from operations.util import files
-from operations.util.files import File
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.settings.repositories import MAIN, Posix, Repository
-from pgha.settings.stores import Store
-from pgha.tasks import option
+from pgha.facts.files import ComponentState
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.settings.repositories import MAIN, Posix, Repository
+from pgha.model.settings.stores import Store
+from pgha.model.tasks import option
+from pgha.operations import run
+from pgha.operations.pgbackrest import turns
+from pgha.operations.util import files
+from pgha.operations.util.files import File
 
 UNITS = "/etc/systemd/system"
 KEYS = "/etc/pgha/pgbackrest-keys"

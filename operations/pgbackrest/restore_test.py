@@ -4,23 +4,23 @@ import shlex
 
 from pyinfra import host
 
-from facts.as_owner import AS_OWNER
-from facts.disks import RoomForCopy
-from facts.pgbackrest import INSPECT
-from facts.postgresql import DatabaseMebibytes
-from facts.together import Request
-from operations import Commands, operation, run
-from operations.pgbackrest import inspection, repositories, site, turns
-from operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
-from operations.util import files
-from operations.util.files import Directory, File
-from operations.util.reading import read_if_up
-from pgha.cluster import SOCKET_DIR, Cluster, Node
-from pgha.postgres import patroni_config
-from pgha.secrets import Secrets
-from pgha.settings.repositories import MAIN
-from pgha.systems.extensions import PRELOAD
-from pgha.systems.sizing import kilobytes
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.disks import RoomForCopy
+from pgha.facts.pgbackrest import INSPECT
+from pgha.facts.postgresql import DatabaseMebibytes
+from pgha.facts.together import Request
+from pgha.model.cluster import SOCKET_DIR, Cluster, Node
+from pgha.model.postgres import patroni_config
+from pgha.model.secrets import Secrets
+from pgha.model.settings.repositories import MAIN
+from pgha.model.systems.extensions import PRELOAD
+from pgha.model.systems.sizing import kilobytes
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest import inspection, repositories, site, turns
+from pgha.operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
+from pgha.operations.util import files
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read_if_up
 
 CHECK, RESTORE_TEST = "/usr/local/bin/pgha-check", "/usr/local/bin/pgha-restore-test"
 

@@ -7,16 +7,16 @@ takes backups of them, for which it also needs the primary of the other site.
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from operations import Commands, operation, run
-from operations.pgbackrest import repositories
-from operations.pgbackrest.repositories import KEYS, UNITS
-from operations.util import files, other_site, services
-from operations.util.files import File
-from pgha.cluster import SOCKET_DIR, Cluster, Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.settings.repositories import MAIN
-from pgha.tls import CA_FILE, DIRECTORY, SITES_FILE, ServiceIdentity
+from pgha.model.cluster import SOCKET_DIR, Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.settings.repositories import MAIN
+from pgha.model.tls import CA_FILE, DIRECTORY, SITES_FILE, ServiceIdentity
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest import repositories
+from pgha.operations.pgbackrest.repositories import KEYS, UNITS
+from pgha.operations.util import files, other_site, services
+from pgha.operations.util.files import File
 
 UNIT = "pgha-site-backups.service"
 UNIT_FILE, SERVER_CONFIG = f"{UNITS}/{UNIT}", f"{DIRECTORY}/pgbackrest-site-server.conf"

@@ -2,11 +2,11 @@
 
 import shlex
 
-from operations.util import files
-from operations.util.files import File
-from pgha.cluster import Cluster, Node
-from pgha.secrets import Secrets
-from pgha.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.model.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
+from pgha.operations.util import files
+from pgha.operations.util.files import File
 
 SCRIPT, UNIT_FILE = "/usr/local/sbin/pgha-turn", "/etc/systemd/system/pgha-turn@.service"
 

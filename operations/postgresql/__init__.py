@@ -8,18 +8,18 @@ from collections.abc import Sequence
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
-from facts.archive import SwitchedWal
-from facts.patroni import PrimaryTimeline
-from facts.postgresql import REWIND_FUNCTIONS, LoginError, StoredVerifiers, Verifiers
-from operations import Commands, operation, run
-from operations.util.errors import refuse_or_skip
-from operations.util.reading import read, read_if_up
-from operations.util.wait import look_at, wait_until
-from pgha.cluster import Cluster, Node
-from pgha.postgres import session
-from pgha.secrets import Secrets
-from pgha.secrets.scram import is_verifier_of, verifier
-from pgha.sql import name_of
+from pgha.facts.archive import SwitchedWal
+from pgha.facts.patroni import PrimaryTimeline
+from pgha.facts.postgresql import REWIND_FUNCTIONS, LoginError, StoredVerifiers, Verifiers
+from pgha.model.cluster import Cluster, Node
+from pgha.model.postgres import session
+from pgha.model.secrets import Secrets
+from pgha.model.secrets.scram import is_verifier_of, verifier
+from pgha.model.sql import name_of
+from pgha.operations import Commands, operation, run
+from pgha.operations.util.errors import refuse_or_skip
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.wait import look_at, wait_until
 
 # Keep the statements out of PostgreSQL's log and statistics, since they contain verifiers.
 LOG_NOTHING = (

@@ -6,24 +6,30 @@ from typing import Any
 from pyinfra import host
 from pyinfra import state as pyinfra_state
 
-from facts.databases import ImportRoles, ServerObjects, StatementError
-from operations import Commands, operation, pools, postgresql, record, run
-from operations.util.reading import read
-from operations.util.run_state import per_run
-from operations.util.screen import say
-from pgha import databases
-from pgha.cluster import Node
-from pgha.databases import deleted_roles, excess, existing_objects, installed_extensions, slots
-from pgha.databases.server_state import ServerState
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.postgres import patroni_config, session
-from pgha.secrets import Secrets
-from pgha.settings.databases import Objects, absent, present
-from pgha.sql import IMPORT_PREFIX, SHARED, Statement
-from pgha.systems import extensions
-from pgha.tasks import option
-from pgha.text import printable, some
+from pgha.facts.databases import ImportRoles, ServerObjects, StatementError
+from pgha.model import databases
+from pgha.model.cluster import Node
+from pgha.model.databases import (
+    deleted_roles,
+    excess,
+    existing_objects,
+    installed_extensions,
+    slots,
+)
+from pgha.model.databases.server_state import ServerState
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import patroni_config, session
+from pgha.model.secrets import Secrets
+from pgha.model.settings.databases import Objects, absent, present
+from pgha.model.sql import IMPORT_PREFIX, SHARED, Statement
+from pgha.model.systems import extensions
+from pgha.model.tasks import option
+from pgha.model.text import printable, some
+from pgha.operations import Commands, operation, pools, postgresql, record, run
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import say
 
 # PostgreSQL cannot copy a template that has a session, and PgBouncer keeps one after its client has
 # left. template0 has none, but lacks what the administrator has added to template1.

@@ -7,19 +7,19 @@ from itertools import chain
 from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 
-from facts.databases import RoleAccess
-from facts.pgbouncer import PoolAction, PoolerRows
-from operations import Commands, operation, pgbouncer, postgresql, record, run
-from operations.util.reading import read, read_if_up
-from operations.util.run_state import per_run
-from operations.util.screen import say
-from operations.util.wait import look_at, wait_until
-from pgha.cluster import Node
-from pgha.databases import deleted_roles
-from pgha.databases.deleted_roles import FORMER, Access
-from pgha.hosts import Host
-from pgha.settings.databases import Objects, absent, present
-from pgha.text import every, printable
+from pgha.facts.databases import RoleAccess
+from pgha.facts.pgbouncer import PoolAction, PoolerRows
+from pgha.model.cluster import Node
+from pgha.model.databases import deleted_roles
+from pgha.model.databases.deleted_roles import FORMER, Access
+from pgha.model.hosts import Host
+from pgha.model.settings.databases import Objects, absent, present
+from pgha.model.text import every, printable
+from pgha.operations import Commands, operation, pgbouncer, postgresql, record, run
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import say
+from pgha.operations.util.wait import look_at, wait_until
 
 ENDS = "ends the login, the memberships and the sessions of these roles"
 POSTPONES = "does not end the access of these roles: that needs the primary, and the phase patroni"

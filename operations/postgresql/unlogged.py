@@ -4,10 +4,10 @@ PostgreSQL empties them at the end of each recovery. So a promoted replica has n
 has a primary after a start of Patroni, which starts every member as a standby.
 """
 
-from facts.unlogged import UnloggedTables
-from operations.util.reading import read_if_up
-from pgha.cluster import Node
-from pgha.text import some
+from pgha.facts.unlogged import UnloggedTables
+from pgha.model.cluster import Node
+from pgha.model.text import some
+from pgha.operations.util.reading import read_if_up
 
 MOST_NAMES = 20
 

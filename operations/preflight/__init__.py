@@ -5,14 +5,24 @@ from typing import Any
 
 from pyinfra.api.exceptions import ConnectError
 
-from facts.patroni import PatroniStatus
-from facts.tls import TrustedCertificates
-from facts.together import Request
-from operations import packages, record, run
-from operations.etcd import auth
-from operations.pgbackrest import clones, repositories
-from operations.postgresql import databases
-from operations.preflight import (
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.tls import TrustedCertificates
+from pgha.facts.together import Request
+from pgha.model import safety
+from pgha.model.cluster import Node
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.upgrade.major import at_version
+from pgha.model.secrets import Secrets, ca_rotation
+from pgha.model.systems import versions
+from pgha.model.systems.platforms import Support
+from pgha.model.tasks import RENEWAL
+from pgha.model.tls import CA_FILE, require_same_time, utc_now
+from pgha.operations import packages, record, run
+from pgha.operations.etcd import auth
+from pgha.operations.pgbackrest import clones, repositories
+from pgha.operations.postgresql import databases
+from pgha.operations.preflight import (
     announcement,
     bucket,
     changes,
@@ -25,8 +35,8 @@ from operations.preflight import (
     secrets_id,
     site,
 )
-from operations.preflight.entrance import enter, enter_if_fit, survey
-from operations.secrets import (
+from pgha.operations.preflight.entrance import enter, enter_if_fit, survey
+from pgha.operations.secrets import (
     SECRETS_LOST,
     load_secrets,
     require_secrets,
@@ -34,21 +44,11 @@ from operations.secrets import (
     secrets_source,
     secrets_to_deploy,
 )
-from operations.tls import company
-from operations.util import files
-from operations.util.errors import readable, report_errors
-from operations.util.reading import read
-from operations.util.run_state import per_run
-from pgha import safety
-from pgha.cluster import Node
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.procedures.upgrade.major import at_version
-from pgha.secrets import Secrets, ca_rotation
-from pgha.systems import versions
-from pgha.systems.platforms import Support
-from pgha.tasks import RENEWAL
-from pgha.tls import CA_FILE, require_same_time, utc_now
+from pgha.operations.tls import company
+from pgha.operations.util import files
+from pgha.operations.util.errors import readable, report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
 
 __all__ = ["check", "check_running", "enter", "enter_if_fit", "survey"]
 

@@ -6,36 +6,36 @@ from dataclasses import replace
 
 from pyinfra.api.exceptions import ConnectError
 
-from facts.patroni import PatroniConfig, PatroniStatus
-from facts.pgbouncer import PoolLimit
-from facts.postgresql import AdmittedLogins, ParameterValues, RestartParameters
-from operations import own_steps, packages, run
-from operations.etcd import peers
-from operations.packages import side_effects
-from operations.patroni.dynamic_config import due_restarts
-from operations.pgbackrest import restore_test
-from operations.postgresql import deleted_roles, unlogged
-from operations.preflight import backup
-from operations.preflight.entrance import survey
-from operations.preflight.releases import platform_of
-from operations.record import applied
-from operations.secrets import load_secrets, secrets_to_deploy
-from operations.system import adds_watchdog
-from operations.util.errors import report_errors
-from operations.util.reading import read, read_if_up
-from operations.util.run_state import per_run
-from operations.util.screen import confirm, warn
-from pgha.cluster import Cluster, Node
-from pgha.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, plan
-from pgha.inventory import zones
-from pgha.postgres import logins
-from pgha.secrets import replaced_passwords
-from pgha.settings import backup_gaps
-from pgha.settings.parameters import ON, for_log_files
-from pgha.settings.types import Effect
-from pgha.systems import versions
-from pgha.tasks import RENEWAL, command
-from pgha.text import listed, printable, some
+from pgha.facts.patroni import PatroniConfig, PatroniStatus
+from pgha.facts.pgbouncer import PoolLimit
+from pgha.facts.postgresql import AdmittedLogins, ParameterValues, RestartParameters
+from pgha.model.cluster import Cluster, Node
+from pgha.model.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, plan
+from pgha.model.inventory import zones
+from pgha.model.postgres import logins
+from pgha.model.secrets import replaced_passwords
+from pgha.model.settings import backup_gaps
+from pgha.model.settings.parameters import ON, for_log_files
+from pgha.model.settings.types import Effect
+from pgha.model.systems import versions
+from pgha.model.tasks import RENEWAL, command
+from pgha.model.text import listed, printable, some
+from pgha.operations import own_steps, packages, run
+from pgha.operations.etcd import peers
+from pgha.operations.packages import side_effects
+from pgha.operations.patroni.dynamic_config import due_restarts
+from pgha.operations.pgbackrest import restore_test
+from pgha.operations.postgresql import deleted_roles, unlogged
+from pgha.operations.preflight import backup
+from pgha.operations.preflight.entrance import survey
+from pgha.operations.preflight.releases import platform_of
+from pgha.operations.record import applied
+from pgha.operations.secrets import load_secrets, secrets_to_deploy
+from pgha.operations.system import adds_watchdog
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import confirm, warn
 
 LOCKS_OUT = "locks out these clients of HAProxy, which only rules with networks have admitted"
 _new_watchdogs = per_run(set[str])

@@ -3,12 +3,12 @@
 import time
 from collections.abc import Mapping
 
-from facts.services import StartingUnits
-from facts.unfinished import BACKUP_UNITS
-from operations import run
-from operations.util.reading import read_if_up
-from operations.util.screen import tell, warn
-from pgha.procedures.states import Work
+from pgha.facts.services import StartingUnits
+from pgha.facts.unfinished import BACKUP_UNITS
+from pgha.model.procedures.states import Work
+from pgha.operations import run
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.screen import tell, warn
 
 PAUSE_SECONDS = 5
 

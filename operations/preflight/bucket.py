@@ -4,21 +4,21 @@ from datetime import timedelta
 
 from pydantic import TypeAdapter
 
-from facts.bucket import ConfiguredBuckets, HttpsResponse
-from operations import packages, run
-from operations.pgbackrest import claim, move
-from operations.util.reading import read, read_if_up
-from operations.util.screen import say
-from pgha.cluster import Cluster, Node
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.settings import bucket_requests
-from pgha.settings.repositories import MAIN
-from pgha.settings.stores import AnyBucket, AzureStore, Bucket, GcsStore, S3Store
-from pgha.systems.versions import NEWER_HINT, Feature
-from pgha.tasks import option
-from pgha.tls import utc_now
+from pgha.facts.bucket import ConfiguredBuckets, HttpsResponse
+from pgha.model.cluster import Cluster, Node
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.settings import bucket_requests
+from pgha.model.settings.repositories import MAIN
+from pgha.model.settings.stores import AnyBucket, AzureStore, Bucket, GcsStore, S3Store
+from pgha.model.systems.versions import NEWER_HINT, Feature
+from pgha.model.tasks import option
+from pgha.model.tls import utc_now
+from pgha.operations import packages, run
+from pgha.operations.pgbackrest import claim, move
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.screen import say
 
 
 def refuse(node: Node, secrets: Secrets, applied: Record) -> None:

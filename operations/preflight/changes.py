@@ -4,27 +4,27 @@ from dataclasses import replace
 
 from pyinfra import inventory
 
-from facts.host import HostHardware
-from facts.record import HostRecord
-from facts.together import Request
-from operations import run
-from operations.pgbackrest.hosts import SERVER_UNIT
-from operations.preflight import bucket, membership
-from operations.ssh_trust import SSH_CONFIG
-from operations.util import files, inventories
-from operations.util.errors import readable
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Node
-from pgha.deploy import record
-from pgha.deploy.record import MOVE_HINT, Record
-from pgha.errors import ClusterError
-from pgha.inventory import project_files, project_folder
-from pgha.secrets import Secrets, store
-from pgha.settings import EFFECTS
-from pgha.systems.sizing import Hardware, settled, smallest
-from pgha.tasks import RENEWAL
-from pgha.text import listed, some
-from pgha.tls import DIRECTORY
+from pgha.facts.host import HostHardware
+from pgha.facts.record import HostRecord
+from pgha.facts.together import Request
+from pgha.model.cluster import Node
+from pgha.model.deploy import record
+from pgha.model.deploy.record import MOVE_HINT, Record
+from pgha.model.errors import ClusterError
+from pgha.model.inventory import project_files, project_folder
+from pgha.model.secrets import Secrets, store
+from pgha.model.settings import EFFECTS
+from pgha.model.systems.sizing import Hardware, settled, smallest
+from pgha.model.tasks import RENEWAL
+from pgha.model.text import listed, some
+from pgha.model.tls import DIRECTORY
+from pgha.operations import run
+from pgha.operations.pgbackrest.hosts import SERVER_UNIT
+from pgha.operations.preflight import bucket, membership
+from pgha.operations.ssh_trust import SSH_CONFIG
+from pgha.operations.util import files, inventories
+from pgha.operations.util.errors import readable
+from pgha.operations.util.reading import read, read_if_up
 
 TRANSPORT_PHASES = ("firewall", "ssh_trust", "certificates", "pgbackrest")
 

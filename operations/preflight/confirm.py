@@ -2,11 +2,11 @@
 
 from collections.abc import Sequence
 
-from operations import run
-from operations.util.errors import report_errors
-from operations.util.screen import ask, tell
-from pgha.errors import ClusterError
-from pgha.tasks import option
+from pgha.model.errors import ClusterError
+from pgha.model.tasks import option
+from pgha.operations import run
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.screen import ask, tell
 
 NAME = "Type the cluster's name to continue ({}):"
 

@@ -2,19 +2,19 @@
 
 from pyinfra.api.exceptions import ConnectError
 
-from facts.etcd import EtcdValue
-from facts.host import DataDirectory, DataDirectoryState
-from facts.pgbackrest import PgbackrestInfo
-from facts.together import Request
-from operations import run
-from operations.patroni import parameters, tablespaces
-from operations.pgbackrest import place
-from operations.secrets import SECRETS_LOST, secrets_are_new
-from operations.util.reading import read, read_if_up
-from pgha.cluster import ETCDCTL, Cluster, Node
-from pgha.deploy.record import VERSION_HINT, Record
-from pgha.errors import ClusterError
-from pgha.tasks import ETCD_REPAIR, option
+from pgha.facts.etcd import EtcdValue
+from pgha.facts.host import DataDirectory, DataDirectoryState
+from pgha.facts.pgbackrest import PgbackrestInfo
+from pgha.facts.together import Request
+from pgha.model.cluster import ETCDCTL, Cluster, Node
+from pgha.model.deploy.record import VERSION_HINT, Record
+from pgha.model.errors import ClusterError
+from pgha.model.tasks import ETCD_REPAIR, option
+from pgha.operations import run
+from pgha.operations.patroni import parameters, tablespaces
+from pgha.operations.pgbackrest import place
+from pgha.operations.secrets import SECRETS_LOST, secrets_are_new
+from pgha.operations.util.reading import read, read_if_up
 
 
 def request(node: Node) -> Request:

@@ -7,16 +7,16 @@ advises. The first deploy decides this for all members, and later runs find it i
 
 from dataclasses import replace
 
-from facts.disks import DirectoryListing, WalMounts
-from operations import run
-from operations.patroni.wal_directory import PREFIX
-from operations.preflight import changes
-from operations.util.errors import readable
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.tasks import option
-from pgha.text import some
+from pgha.facts.disks import DirectoryListing, WalMounts
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.tasks import option
+from pgha.model.text import some
+from pgha.operations import run
+from pgha.operations.patroni.wal_directory import PREFIX
+from pgha.operations.preflight import changes
+from pgha.operations.util.errors import readable
+from pgha.operations.util.reading import read, read_if_up
 
 SUBDIRECTORY = "pgdata"
 

@@ -6,26 +6,26 @@ from dataclasses import dataclass, field, replace
 
 from pyinfra import host, logger
 
-from facts.etcd import EtcdHasLeader
-from facts.host import HostIdentity
-from facts.patroni import PatroniStatus
-from facts.secrets import DeployedSecrets
-from facts.together import Request
-from facts.unfinished import OpenImports, Unfinished
-from operations import run
-from operations.preflight import backup, changes, disks, hosts, lock, site
-from operations.util import connection
-from operations.util.errors import report_errors
-from operations.util.reading import on_each, read, read_together
-from operations.util.run_state import once, per_run
-from pgha.cluster import SSH_PORT, Node
-from pgha.errors import ClusterError
-from pgha.hosts import GROUPS, Host
-from pgha.procedures import states
-from pgha.procedures.states import Condition
-from pgha.safety import PatroniMember, leader
-from pgha.systems import platforms
-from pgha.tasks import ANY, OUTAGES, State, command
+from pgha.facts.etcd import EtcdHasLeader
+from pgha.facts.host import HostIdentity
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.secrets import DeployedSecrets
+from pgha.facts.together import Request
+from pgha.facts.unfinished import OpenImports, Unfinished
+from pgha.model.cluster import SSH_PORT, Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import GROUPS, Host
+from pgha.model.procedures import states
+from pgha.model.procedures.states import Condition
+from pgha.model.safety import PatroniMember, leader
+from pgha.model.systems import platforms
+from pgha.model.tasks import ANY, OUTAGES, State, command
+from pgha.operations import run
+from pgha.operations.preflight import backup, changes, disks, hosts, lock, site
+from pgha.operations.util import connection
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import on_each, read, read_together
+from pgha.operations.util.run_state import once, per_run
 
 More = Callable[[Node], Sequence[Request]]
 # systemd-logind treats users with a higher uid as people.

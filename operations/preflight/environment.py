@@ -2,14 +2,14 @@
 
 from pyinfra import logger
 
-from facts.environment import Environment, HostEnvironment
-from facts.together import Request
-from operations.pgbackrest import repositories
-from operations.ssh_trust.logins import OVER_TLS
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.hosts import cidrs
-from pgha.systems.sshd import days_left, refusing_rule
+from pgha.facts.environment import Environment, HostEnvironment
+from pgha.facts.together import Request
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import cidrs
+from pgha.model.systems.sshd import days_left, refusing_rule
+from pgha.operations.pgbackrest import repositories
+from pgha.operations.ssh_trust.logins import OVER_TLS
 
 # What systemd hides from the services or makes read-only for them (templates/system/hardening.j2),
 # and what the system clears.

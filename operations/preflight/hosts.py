@@ -11,20 +11,20 @@ from pyinfra.api import Host as Connection
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.context import ctx_host
 
-from facts.host import HostIdentity
-from operations import run
-from operations.internals import patches, runs
-from operations.secrets import secrets_source
-from operations.util import connection, hanging, inventories
-from operations.util.errors import report_errors
-from operations.util.reading import read
-from operations.util.screen import tell
-from pgha import tasks
-from pgha.errors import ClusterError
-from pgha.inventory import examples
-from pgha.secrets import store
-from pgha.tasks import command
-from pgha.text import listed
+from pgha.facts.host import HostIdentity
+from pgha.model import tasks
+from pgha.model.errors import ClusterError
+from pgha.model.inventory import examples
+from pgha.model.secrets import store
+from pgha.model.tasks import command
+from pgha.model.text import listed
+from pgha.operations import run
+from pgha.operations.internals import patches, runs
+from pgha.operations.secrets import secrets_source
+from pgha.operations.util import connection, hanging, inventories
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import tell
 
 # The status waits for a host until it has taken this much longer than the others.
 LATE_SECONDS = 1.5

@@ -17,17 +17,17 @@ from pyinfra.api.exceptions import ConnectError
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
-from facts.lock import FILE, TAKEN, LockHolder
-from operations import run
-from operations.internals import steps
-from operations.util import connection
-from operations.util.errors import report_errors
-from operations.util.reading import read
-from operations.util.screen import is_own_step
-from pgha import tasks
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.tasks import command
+from pgha.facts.lock import FILE, TAKEN, LockHolder
+from pgha.model import tasks
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.tasks import command
+from pgha.operations import run
+from pgha.operations.internals import steps
+from pgha.operations.util import connection
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import is_own_step
 
 # Describes the run that holds the lock. Runs that it starts, such as the switchover of a drill,
 # inherit the variable and so the lock.

@@ -3,17 +3,17 @@
 from collections.abc import Iterable
 from dataclasses import replace
 
-from facts.etcd import EtcdMembers, EtcdVotes
-from facts.membership import ConfiguredHosts
-from facts.network import ConnectionErrors
-from facts.patroni import PatroniCluster
-from operations import run
-from operations.util.reading import read, read_if_up
-from pgha.cluster import Cluster, Node
-from pgha.deploy.membership import ListedHost, is_described, refuse_running
-from pgha.hosts import Host
-from pgha.inventory import removal
-from pgha.safety import EtcdMember
+from pgha.facts.etcd import EtcdMembers, EtcdVotes
+from pgha.facts.membership import ConfiguredHosts
+from pgha.facts.network import ConnectionErrors
+from pgha.facts.patroni import PatroniCluster
+from pgha.model.cluster import Cluster, Node
+from pgha.model.deploy.membership import ListedHost, is_described, refuse_running
+from pgha.model.hosts import Host
+from pgha.model.inventory import removal
+from pgha.model.safety import EtcdMember
+from pgha.operations import run
+from pgha.operations.util.reading import read, read_if_up
 
 CONNECT_SECONDS = 2
 

@@ -2,19 +2,19 @@
 
 import shlex
 
-from facts.foreign import PIP_PATRONI, Foreign, ForeignSoftware
-from facts.together import Request
-from operations.haproxy import CONFIG as HAPROXY_CONFIG
-from operations.keepalived import CONFIG as KEEPALIVED_CONFIG
-from operations.monitoring.server import CONFIG as PROMETHEUS_CONFIG
-from operations.pgbackrest.hosts import CONFIG as PGBACKREST_CONFIG
-from operations.pgbackrest.hosts import CONFIG_DIRECTORY as PGBACKREST_DIRECTORY
-from operations.pgbouncer import CONFIG as PGBOUNCER_CONFIG
-from operations.preflight.environment import UNUSABLE
-from operations.util.screen import tell
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT, PURPOSES
+from pgha.facts.foreign import PIP_PATRONI, Foreign, ForeignSoftware
+from pgha.facts.together import Request
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT, PURPOSES
+from pgha.operations.haproxy import CONFIG as HAPROXY_CONFIG
+from pgha.operations.keepalived import CONFIG as KEEPALIVED_CONFIG
+from pgha.operations.monitoring.server import CONFIG as PROMETHEUS_CONFIG
+from pgha.operations.pgbackrest.hosts import CONFIG as PGBACKREST_CONFIG
+from pgha.operations.pgbackrest.hosts import CONFIG_DIRECTORY as PGBACKREST_DIRECTORY
+from pgha.operations.pgbouncer import CONFIG as PGBOUNCER_CONFIG
+from pgha.operations.preflight.environment import UNUSABLE
+from pgha.operations.util.screen import tell
 
 # The units that listen on the ports of Cluster.firewall_rules, by purpose.
 UNITS = {

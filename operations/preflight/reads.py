@@ -2,33 +2,33 @@
 
 from pyinfra import state
 
-from facts.etcd import EtcdAuthEnabled, EtcdMembers, EtcdUserNames, EtcdVotes
-from facts.files import KnownFilesAndUnits
-from facts.host import HostHardware
-from facts.membership import ConfiguredHosts
-from facts.network import InterfaceOf
-from facts.packages import DivertedFiles
-from facts.patroni import PatroniCluster, PatroniConfig, PatroniStatus
-from facts.pgbouncer import PoolLimit
-from facts.postgresql import (
+from pgha.facts.etcd import EtcdAuthEnabled, EtcdMembers, EtcdUserNames, EtcdVotes
+from pgha.facts.files import KnownFilesAndUnits
+from pgha.facts.host import HostHardware
+from pgha.facts.membership import ConfiguredHosts
+from pgha.facts.network import InterfaceOf
+from pgha.facts.packages import DivertedFiles
+from pgha.facts.patroni import PatroniCluster, PatroniConfig, PatroniStatus
+from pgha.facts.pgbouncer import PoolLimit
+from pgha.facts.postgresql import (
     DatabaseMebibytes,
     MonitoringRole,
     PoolerAccess,
     RestartParameters,
     StoredVerifiers,
 )
-from facts.readiness import AccessRules
-from facts.ssh import SshKeys
-from facts.tls import TrustedServers
-from facts.together import Request
-from operations import packages, run
-from operations.etcd import peers
-from operations.patroni import dynamic_config, limits
-from operations.pgbackrest import restore_test
-from operations.postgresql import SYSTEM_ROLES
-from operations.preflight import data, environment, other_software
-from operations.tls import certificates
-from pgha.cluster import Node
+from pgha.facts.readiness import AccessRules
+from pgha.facts.ssh import SshKeys
+from pgha.facts.tls import TrustedServers
+from pgha.facts.together import Request
+from pgha.model.cluster import Node
+from pgha.operations import packages, run
+from pgha.operations.etcd import peers
+from pgha.operations.patroni import dynamic_config, limits
+from pgha.operations.pgbackrest import restore_test
+from pgha.operations.postgresql import SYSTEM_ROLES
+from pgha.operations.preflight import data, environment, other_software
+from pgha.operations.tls import certificates
 
 
 def of_a_deploy(node: Node) -> list[Request]:

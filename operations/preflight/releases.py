@@ -1,13 +1,13 @@
 """Hosts with different releases of the operating system, while one after the other is replaced."""
 
-from facts.host import HostIdentity
-from facts.upgrades import SystemCollations
-from operations.util.reading import read_if_up
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.systems import platforms
-from pgha.systems.platforms import Platform
-from pgha.text import some
+from pgha.facts.host import HostIdentity
+from pgha.facts.upgrades import SystemCollations
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.systems import platforms
+from pgha.model.systems.platforms import Platform
+from pgha.model.text import some
+from pgha.operations.util.reading import read_if_up
 
 SEE = 'See "Upgrade the operating system" in docs/upgrades.md.'
 

@@ -7,28 +7,28 @@ from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 from pyinfra.api.exceptions import DeployError
 
-from facts.secrets import DeployedSecrets
-from operations import Commands, operation, run
-from operations.preflight import changes
-from operations.secrets import (
+from pgha.facts.secrets import DeployedSecrets
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import NEW, identity
+from pgha.model.secrets.identity import HostSecrets
+from pgha.model.tasks import NO_PRIMARY, RENEWAL
+from pgha.model.tls import DIRECTORY
+from pgha.operations import Commands, operation, run
+from pgha.operations.preflight import changes
+from pgha.operations.secrets import (
     load_secrets,
     require_private,
     save_id,
     secrets_are_new,
     secrets_source,
 )
-from operations.util import files
-from operations.util.errors import report_errors
-from operations.util.files import Directory, File
-from operations.util.reading import on_each, read_if_up
-from operations.util.run_state import once
-from operations.util.screen import tell
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.secrets import NEW, identity
-from pgha.secrets.identity import HostSecrets
-from pgha.tasks import NO_PRIMARY, RENEWAL
-from pgha.tls import DIRECTORY
+from pgha.operations.util import files
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import on_each, read_if_up
+from pgha.operations.util.run_state import once
+from pgha.operations.util.screen import tell
 
 
 @report_errors()

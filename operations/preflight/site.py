@@ -2,19 +2,19 @@
 
 from collections.abc import Iterable
 
-from agents.site_guard.protocol import Site
-from facts.network import ConnectionErrors
-from facts.patroni import PatroniConfig
-from facts.sites import BothSites
-from operations import run
-from operations.patroni.site import refuse_old_patroni
-from operations.util.reading import read
-from pgha import sites
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets, select_passwords
-from pgha.sites import site_report
-from pgha.tasks import command
+from pgha.agents.site_guard.protocol import Site
+from pgha.facts.network import ConnectionErrors
+from pgha.facts.patroni import PatroniConfig
+from pgha.facts.sites import BothSites
+from pgha.model import sites
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets, select_passwords
+from pgha.model.sites import site_report
+from pgha.model.tasks import command
+from pgha.operations import run
+from pgha.operations.patroni.site import refuse_old_patroni
+from pgha.operations.util.reading import read
 
 
 def refuse_deploy(node: Node, secrets: Secrets, has_data: bool) -> None:

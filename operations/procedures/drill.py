@@ -1,6 +1,5 @@
 """A drill: inject faults into the inventory's cluster under load, and report their effect."""
 
-import os
 import subprocess
 import sys
 import tempfile
@@ -14,26 +13,25 @@ from pyinfra import host, inventory, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import PyinfraError
 
-import facts
-from chaos.catalogue import FAULTS
-from chaos.fault import Fault
-from chaos.target import PowerAction, Target, TargetError
-from operations import operation, run
-from operations.internals import transport
-from operations.patroni import next_start
-from operations.tls import company
-from operations.util.errors import report_errors
-from operations.util.screen import say
-from pgha import PROJECT
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets
-from pgha.sql import DRILL_TABLE
-from pgha.tasks import command
+from pgha import PROJECT, facts
+from pgha.chaos.catalogue import FAULTS
+from pgha.chaos.fault import Fault
+from pgha.chaos.target import PowerAction, Target, TargetError
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.sql import DRILL_TABLE
+from pgha.model.tasks import command
+from pgha.operations import operation, run
+from pgha.operations.internals import transport
+from pgha.operations.patroni import next_start
+from pgha.operations.tls import company
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.screen import say
 
 try:
-    from chaos import report, trial
-    from chaos.load import LoadPlan
+    from pgha.chaos import report, trial
+    from pgha.chaos.load import LoadPlan
 except ModuleNotFoundError as error:
     with report_errors():
         raise ClusterError(
@@ -71,7 +69,6 @@ class PyinfraControl:
         words += [f"--data={each}" for each in given if not each.startswith(("fault=", "confirm="))]
         process = subprocess.run(
             [sys.executable, "-m", "pyinfra", *words, f"--config={PROJECT / 'config.py'}"],
-            env=os.environ | {"PYTHONPATH": str(PROJECT)},
             stdin=subprocess.DEVNULL, capture_output=True, text=True,
         )  # fmt: skip
         if process.returncode != 0:

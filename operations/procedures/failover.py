@@ -3,20 +3,20 @@
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from agents.early_failover.pre_promote import ACCEPTED, ACCEPTED_SECONDS
-from facts.patroni import PatroniStatus
-from operations import Commands, operation, run
-from operations.patroni.dynamic_config import look_at_members, patronictl, read_members
-from operations.patroni.early_failover import obstacle
-from operations.patroni.members import LOOK_HINT
-from operations.util.errors import report_errors
-from operations.util.reading import read
-from operations.util.run_state import once
-from operations.util.wait import wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.safety import PatroniMember, leader, plan_failover
-from pgha.text import sentence, size
+from pgha.agents.early_failover.pre_promote import ACCEPTED, ACCEPTED_SECONDS
+from pgha.facts.patroni import PatroniStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.safety import PatroniMember, leader, plan_failover
+from pgha.model.text import sentence, size
+from pgha.operations import Commands, operation, run
+from pgha.operations.patroni.dynamic_config import look_at_members, patronictl, read_members
+from pgha.operations.patroni.early_failover import obstacle
+from pgha.operations.patroni.members import LOOK_HINT
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
+from pgha.operations.util.wait import wait_until
 
 
 @once

@@ -9,23 +9,23 @@ import time
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from agents.common.keys import SYNC
-from agents.site_guard.protocol import REQUEST_SECONDS, is_granted
-from facts.sites import PROGRAM, BothSites, Sites
-from operations import Commands, operation, run
-from operations.etcd import auth
-from operations.patroni.site import missing_slots, read_sites
-from operations.postgresql import unlogged
-from operations.util.errors import report_errors
-from operations.util.reading import read
-from operations.util.run_state import once
-from operations.util.screen import say, tell
-from operations.util.wait import Seen, retry, wait_until
-from pgha import sites
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.sites import site_report
-from pgha.sites.site_report import CHECK_HINT, role
+from pgha.agents.common.keys import SYNC
+from pgha.agents.site_guard.protocol import REQUEST_SECONDS, is_granted
+from pgha.facts.sites import PROGRAM, BothSites, Sites
+from pgha.model import sites
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.sites import site_report
+from pgha.model.sites.site_report import CHECK_HINT, role
+from pgha.operations import Commands, operation, run
+from pgha.operations.etcd import auth
+from pgha.operations.patroni.site import missing_slots, read_sites
+from pgha.operations.postgresql import unlogged
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
+from pgha.operations.util.screen import say, tell
+from pgha.operations.util.wait import Seen, retry, wait_until
 
 # The old primary writes a shutdown checkpoint, and archives its WAL.
 CHANGE_SECONDS = 300.0

@@ -11,26 +11,13 @@ from dataclasses import dataclass
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
-from agents.common.keys import SWITCHOVER
-from agents.site_guard.protocol import Site
-from facts.etcd import EtcdValue
-from facts.patroni import PatroniConfig
-from operations import Commands, guards, haproxy, operation, pools, postgresql, preflight, run
-from operations.findings import readiness
-from operations.internals import steps
-from operations.patroni import failover_slots
-from operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
-from operations.patroni.members import LOOK_HINT
-from operations.pgbouncer import DRAIN_SECONDS
-from operations.postgresql import unlogged
-from operations.util.errors import report_errors
-from operations.util.reading import read, read_if_up
-from operations.util.run_state import once, per_run
-from operations.util.screen import say, warn
-from operations.util.wait import wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError, NotReady
-from pgha.safety import (
+from pgha.agents.common.keys import SWITCHOVER
+from pgha.agents.site_guard.protocol import Site
+from pgha.facts.etcd import EtcdValue
+from pgha.facts.patroni import PatroniConfig
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError, NotReady
+from pgha.model.safety import (
     PatroniMember,
     leader,
     plan_switchover,
@@ -38,10 +25,23 @@ from pgha.safety import (
     switchover_candidate,
     without_copy,
 )
-from pgha.secrets import Secrets
-from pgha.sql import literal
-from pgha.tasks import command
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.model.secrets import Secrets
+from pgha.model.sql import literal
+from pgha.model.tasks import command
+from pgha.model.tls import CA_FILE, ServiceIdentity
+from pgha.operations import Commands, guards, haproxy, operation, pools, postgresql, preflight, run
+from pgha.operations.findings import readiness
+from pgha.operations.internals import steps
+from pgha.operations.patroni import failover_slots
+from pgha.operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
+from pgha.operations.patroni.members import LOOK_HINT
+from pgha.operations.pgbouncer import DRAIN_SECONDS
+from pgha.operations.postgresql import unlogged
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.run_state import once, per_run
+from pgha.operations.util.screen import say, warn
+from pgha.operations.util.wait import wait_until
 
 # Patroni makes a replica that has just returned a synchronous standby some loops later. Copies of
 # logical replication slots can take a minute.

@@ -9,19 +9,19 @@ from dataclasses import replace
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from operations import Commands, haproxy, operation, preflight, run
-from operations.findings import readiness
-from operations.patroni.dynamic_config import look_at_members, read_members
-from operations.patroni.members import LOOK_HINT
-from operations.util import connection
-from operations.util.errors import report_errors
-from operations.util.run_state import once
-from operations.util.screen import warn
-from operations.util.wait import wait_until
-from pgha.cluster import ETCDCTL, Cluster, Node
-from pgha.hosts import Host
-from pgha.safety import leader, plan_switchover
-from pgha.secrets import Secrets
+from pgha.model.cluster import ETCDCTL, Cluster, Node
+from pgha.model.hosts import Host
+from pgha.model.safety import leader, plan_switchover
+from pgha.model.secrets import Secrets
+from pgha.operations import Commands, haproxy, operation, preflight, run
+from pgha.operations.findings import readiness
+from pgha.operations.patroni.dynamic_config import look_at_members, read_members
+from pgha.operations.patroni.members import LOOK_HINT
+from pgha.operations.util import connection
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.run_state import once
+from pgha.operations.util.screen import warn
+from pgha.operations.util.wait import wait_until
 
 # If the gate refuses the candidate, Patroni holds an election.
 PROMOTION_SECONDS = 120.0

@@ -18,21 +18,21 @@ from pyinfra import inventory, logger
 from pyinfra.api.connect import connect_all, disconnect_all
 from pyinfra.context import ctx_host, ctx_state
 
-from facts import MARK, own_output
-from operations import preflight, run
-from operations.internals import runs, transport
-from operations.internals.patches import ASKPASS
-from operations.preflight import hosts
-from operations.util import connection, ssh
-from operations.util.failures import AGAIN, ProgramError
-from operations.util.screen import Screen, begin
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.inventory import project_folder
-from pgha.safety import leader
-from pgha.tasks import ANY
-from pgha.tls import PATRONI_CURL
+from pgha.facts import MARK, own_output
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.inventory import project_folder
+from pgha.model.safety import leader
+from pgha.model.tasks import ANY
+from pgha.model.tls import PATRONI_CURL
+from pgha.operations import preflight, run
+from pgha.operations.internals import runs, transport
+from pgha.operations.internals.patches import ASKPASS
+from pgha.operations.preflight import hosts
+from pgha.operations.util import connection, ssh
+from pgha.operations.util.failures import AGAIN, ProgramError
+from pgha.operations.util.screen import Screen, begin
 
 NEEDS_PASSWORD = 77  # an exit status
 # On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.

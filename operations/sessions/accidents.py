@@ -14,31 +14,31 @@ from typing import Any
 
 import click
 
-from agents import accidents as agent
-from agents.accidents.__main__ import Request
-from agents.accidents.detection import MIN_ROWS, MIN_SHARE, Accident
-from agents.common import wal
-from facts.catalog import CatalogRows, ControlFile, KeyedTables
-from facts.each_database import EachDatabase
-from facts.patroni import PatroniStatus
-from operations import preflight, run, sessions
-from operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
-from operations.procedures.restore.source import (
+from pgha.agents import accidents as agent
+from pgha.agents.accidents.__main__ import Request
+from pgha.agents.accidents.detection import MIN_ROWS, MIN_SHARE, Accident
+from pgha.agents.common import wal
+from pgha.facts.catalog import CatalogRows, ControlFile, KeyedTables
+from pgha.facts.each_database import EachDatabase
+from pgha.facts.patroni import PatroniStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore import accidents, pitr
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.safety import promotable
+from pgha.model.text import count, printable, size
+from pgha.operations import preflight, run, sessions
+from pgha.operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
+from pgha.operations.procedures.restore.source import (
     BackupSource,
     archive_now,
     ignored,
     read_repository,
 )
-from operations.sessions.psql import Tools
-from operations.util import programs
-from operations.util.reading import read
-from operations.util.screen import step, tell
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.procedures.restore import accidents, pitr
-from pgha.procedures.restore.targets import Target
-from pgha.safety import promotable
-from pgha.text import count, printable, size
+from pgha.operations.sessions.psql import Tools
+from pgha.operations.util import programs
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import step, tell
 
 # The first line of stdin is the agent as a zip file. The rest is its request.
 START = """

@@ -4,12 +4,12 @@ import re
 
 import click
 
-from operations import sessions
-from operations.pgbackrest import place, repositories
-from operations.util.failures import AGAIN, ProgramError
-from operations.util.screen import step, tell
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.operations import sessions
+from pgha.operations.pgbackrest import place, repositories
+from pgha.operations.util.failures import AGAIN, ProgramError
+from pgha.operations.util.screen import step, tell
 
 # Begins each message of pgBackRest. Further lines of a message are indented.
 PREFIX = re.compile(r"^[\d-]+ [\d:.]+ P\d+ +|^ +")

@@ -12,12 +12,12 @@ from typing import Any
 
 import gevent
 
-from operations import sessions
-from pgha.cluster import Cluster
-from pgha.diagnosis.why import events, promotions
-from pgha.diagnosis.why.events import FOLLOWS, HOLDS_LOCK, Event, Kind
-from pgha.diagnosis.why.promotions import Promotion
-from pgha.tls import PATRONI_CURL
+from pgha.model.cluster import Cluster
+from pgha.model.diagnosis.why import events, promotions
+from pgha.model.diagnosis.why.events import FOLLOWS, HOLDS_LOCK, Event, Kind
+from pgha.model.diagnosis.why.promotions import Promotion
+from pgha.model.tls import PATRONI_CURL
+from pgha.operations import sessions
 
 # How long a login may take (more if the fastest one was slow), how long a read of a journal may
 # take, and when to give up a host that has accepted the login.

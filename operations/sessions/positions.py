@@ -5,15 +5,15 @@ import re
 import click
 import gevent
 
-from agents.common.wal import parse_lsn
-from operations import sessions
-from operations.patroni.early_failover import PROGRAM
-from operations.util.failures import AGAIN, ProgramError
-from pgha.cluster import Cluster
-from pgha.postgres import positions
-from pgha.postgres.positions import Wal
-from pgha.procedures.upgrade.major import WORK
-from pgha.text import listed, printable
+from pgha.agents.common.wal import parse_lsn
+from pgha.model.cluster import Cluster
+from pgha.model.postgres import positions
+from pgha.model.postgres.positions import Wal
+from pgha.model.procedures.upgrade.major import WORK
+from pgha.model.text import listed, printable
+from pgha.operations import sessions
+from pgha.operations.patroni.early_failover import PROGRAM
+from pgha.operations.util.failures import AGAIN, ProgramError
 
 # This also works with the program of version 0.5, since a cluster without etcd cannot be deployed.
 SCRIPT = f"""

@@ -13,14 +13,14 @@ from typing import IO, Any, cast
 
 import gevent
 
-from facts import MARK, USUAL
-from operations import sessions
-from operations.util.failures import AGAIN
-from operations.util.screen import Line
-from pgha.errors import ClusterError
-from pgha.postgres.session import GROUPS
-from pgha.sql import literal
-from pgha.text import size
+from pgha.facts import MARK, USUAL
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.session import GROUPS
+from pgha.model.sql import literal
+from pgha.model.text import size
+from pgha.operations import sessions
+from pgha.operations.util.failures import AGAIN
+from pgha.operations.util.screen import Line
 
 END = "pgha-end"
 CHUNK_BYTES = 1 << 16

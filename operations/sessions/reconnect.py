@@ -2,12 +2,12 @@
 
 import click
 
-from operations import pools, preflight, sessions
-from operations.util.failures import ProgramError, logged_by
-from operations.util.screen import step
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.text import listed, printable, some
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.text import listed, printable, some
+from pgha.operations import pools, preflight, sessions
+from pgha.operations.util.failures import ProgramError, logged_by
+from pgha.operations.util.screen import step
 
 
 def reconnect(cluster: Cluster, database: str) -> None:

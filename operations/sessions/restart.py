@@ -4,19 +4,19 @@ from contextlib import nullcontext
 
 import click
 
-from facts.patroni import PatroniStatus
-from facts.pgbouncer import Checkpoint
-from facts.services import LastError
-from operations import guards, pools, preflight, sessions
-from operations.patroni import additions, next_start
-from operations.util.failures import AGAIN, ProgramError
-from operations.util.reading import read, read_if_up
-from operations.util.screen import confirm, step, warn
-from operations.util.wait import within
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.safety import PatroniMember, follows, leader, promotable, without_copy
-from pgha.systems.logs import Cause
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.pgbouncer import Checkpoint
+from pgha.facts.services import LastError
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.safety import PatroniMember, follows, leader, promotable, without_copy
+from pgha.model.systems.logs import Cause
+from pgha.operations import guards, pools, preflight, sessions
+from pgha.operations.patroni import additions, next_start
+from pgha.operations.util.failures import AGAIN, ProgramError
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.screen import confirm, step, warn
+from pgha.operations.util.wait import within
 
 RUNNING = ("running", "streaming", "in archive recovery")
 # The replay of WAL can take hours, so after this time, a member that is busy counts as a success.

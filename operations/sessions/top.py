@@ -6,12 +6,12 @@ from subprocess import PIPE
 
 import click
 
-from operations import sessions
-from operations.util.failures import ProgramError
 from pgha import PROJECT
-from pgha.cluster import SOCKET_DIR, Cluster
-from pgha.errors import ClusterError
-from pgha.postgres import session
+from pgha.model.cluster import SOCKET_DIR, Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import session
+from pgha.operations import sessions
+from pgha.operations.util.failures import ProgramError
 
 # Deploys do not install it on Enterprise Linux, where its package often lacks a dependency.
 PG_ACTIVITY = """command -v pg_activity >/dev/null && LC_ALL=C.UTF-8 exec pg_activity "$@"

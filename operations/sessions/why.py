@@ -8,16 +8,16 @@ from pathlib import Path
 
 import click
 
-from operations.sessions.journals import Journals
-from operations.util import manual
-from operations.util.failures import ProgramError
-from pgha.cluster import Cluster
-from pgha.diagnosis.why.events import Event, Kind
-from pgha.diagnosis.why.incident import Incident
-from pgha.diagnosis.why.promotions import Promotion
-from pgha.diagnosis.why.report import Report, is_healthy, local
-from pgha.errors import ClusterError
-from pgha.text import listed
+from pgha.model.cluster import Cluster
+from pgha.model.diagnosis.why.events import Event, Kind
+from pgha.model.diagnosis.why.incident import Incident
+from pgha.model.diagnosis.why.promotions import Promotion
+from pgha.model.diagnosis.why.report import Report, is_healthy, local
+from pgha.model.errors import ClusterError
+from pgha.model.text import listed
+from pgha.operations.sessions.journals import Journals
+from pgha.operations.util import manual
+from pgha.operations.util.failures import ProgramError
 
 NEAR_SECONDS = 900
 

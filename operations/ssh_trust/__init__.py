@@ -18,21 +18,21 @@ from pyinfra import host, logger, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError
 
-from facts.host import HostIdentity
-from facts.ssh import Keys, SshKeys
-from operations import Commands, operation, run
-from operations.ssh_trust import logins
-from operations.util import files, selinux
-from operations.util.errors import readable, report_errors
-from operations.util.files import Directory, File
-from operations.util.reading import read
-from operations.util.screen import say
-from pgha.cluster import SSH_PORT, Cluster, Node
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.systems.platforms import Platform
-from pgha.tasks import option
-from pgha.tls import CA_FILE
+from pgha.facts.host import HostIdentity
+from pgha.facts.ssh import Keys, SshKeys
+from pgha.model.cluster import SSH_PORT, Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.systems.platforms import Platform
+from pgha.model.tasks import option
+from pgha.model.tls import CA_FILE
+from pgha.operations import Commands, operation, run
+from pgha.operations.ssh_trust import logins
+from pgha.operations.util import files, selinux
+from pgha.operations.util.errors import readable, report_errors
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
 
 SSH_FILTER = "/usr/local/sbin/pgha-ssh-filter"
 SSH_CONFIG = "/etc/ssh/ssh_config.d/10-pgha.conf"

@@ -8,13 +8,13 @@ import time
 
 from pyinfra import host, state
 
-from facts.ssh import Login, SshdMessages, SshLogins
-from operations import operation, run
-from operations.util.reading import read
-from operations.util.run_state import per_run
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.hosts import Host
+from pgha.facts.ssh import Login, SshdMessages, SshLogins
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.operations import operation, run
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
 
 OVER_TLS = "Or set pgbackrest_transport to tls: backups then need no SSH."
 

@@ -2,15 +2,15 @@
 
 from pyinfra import host
 
-from facts.patroni import PatroniStatus
-from operations import haproxy, run
-from operations.patroni import members
-from operations.tls import certificates, company
-from operations.util.reading import read
-from operations.util.run_state import once
-from pgha.cluster import Cluster, Node
-from pgha.hosts import Host
-from pgha.secrets import Secrets
+from pgha.facts.patroni import PatroniStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.model.hosts import Host
+from pgha.model.secrets import Secrets
+from pgha.operations import haproxy, run
+from pgha.operations.patroni import members
+from pgha.operations.tls import certificates, company
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
 
 
 def deploy(node: Node, secrets: Secrets) -> None:

@@ -11,21 +11,13 @@ from zlib import crc32
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.files import ComponentState
-from facts.tls import CertificateFiles, Handshakes, ServiceCertificates, TrustedCertificates
-from facts.together import Request
-from operations import Commands, operation
-from operations.pgbackrest import site
-from operations.pgbackrest.hosts import SERVER
-from operations.util import files
-from operations.util.errors import readable
-from operations.util.files import Directory, File
-from operations.util.reading import read
-from operations.util.wait import look_at, wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets, ca_rotation
-from pgha.tls import (
+from pgha.facts.files import ComponentState
+from pgha.facts.tls import CertificateFiles, Handshakes, ServiceCertificates, TrustedCertificates
+from pgha.facts.together import Request
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets, ca_rotation
+from pgha.model.tls import (
     CA_FILE,
     SITES_FILE,
     ServiceIdentity,
@@ -34,6 +26,14 @@ from pgha.tls import (
     sign,
     utc_now,
 )
+from pgha.operations import Commands, operation
+from pgha.operations.pgbackrest import site
+from pgha.operations.pgbackrest.hosts import SERVER
+from pgha.operations.util import files
+from pgha.operations.util.errors import readable
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import look_at, wait_until
 
 # Two loops of Patroni; on the second attempt longer, since a busy postmaster reads its files late.
 RELOADED_SECONDS, SLOW_RELOAD_SECONDS = 20.0, 120.0

@@ -17,19 +17,24 @@ from pathlib import Path
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.tls import Handshakes, TrustedCertificates, TrustedServers
-from operations import Commands, operation, record, run
-from operations.tls.certificates import RELOAD_PGBOUNCER, SLOW_RELOAD_SECONDS, UNITS, reload_command
-from operations.util import files, other_site
-from operations.util.errors import readable, report_errors
-from operations.util.files import File
-from operations.util.reading import read, read_if_up
-from operations.util.wait import look_at, wait_for_all, wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.secrets import Secrets, company_certificate
-from pgha.secrets.company_certificate import Chain
-from pgha.tls import SERVERS_FILE, ServiceIdentity, utc_now
+from pgha.facts.tls import Handshakes, TrustedCertificates, TrustedServers
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets, company_certificate
+from pgha.model.secrets.company_certificate import Chain
+from pgha.model.tls import SERVERS_FILE, ServiceIdentity, utc_now
+from pgha.operations import Commands, operation, record, run
+from pgha.operations.tls.certificates import (
+    RELOAD_PGBOUNCER,
+    SLOW_RELOAD_SECONDS,
+    UNITS,
+    reload_command,
+)
+from pgha.operations.util import files, other_site
+from pgha.operations.util.errors import readable, report_errors
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.wait import look_at, wait_for_all, wait_until
 
 CERTIFICATE = re.compile(r"-----BEGIN.+?-----END CERTIFICATE-----\n", re.DOTALL)
 

@@ -14,9 +14,9 @@ from pyinfra import state
 from pyinfra.api import Host
 from pyinfra.context import ctx_config
 
-import facts
-from operations.internals import steps
-from operations.util.run_state import per_run
+from pgha import facts
+from pgha.operations.internals import steps
+from pgha.operations.util.run_state import per_run
 
 AS_ROOT: dict[str, Any] = {
     "_sudo": True,

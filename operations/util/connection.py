@@ -12,12 +12,12 @@ from gevent import Timeout
 from pyinfra import host, inventory, state
 from pyinfra.api import Host
 
-import facts
-from operations.internals import PYINFRA_VERSIONS, patches, steps, transport
-from operations.util import arguments, masking, screen, ssh_master
-from operations.util.run_state import per_run
-from pgha import tasks
-from pgha.errors import ClusterError
+from pgha import facts
+from pgha.model import tasks
+from pgha.model.errors import ClusterError
+from pgha.operations.internals import PYINFRA_VERSIONS, patches, steps, transport
+from pgha.operations.util import arguments, masking, screen, ssh_master
+from pgha.operations.util.run_state import per_run
 
 T = TypeVar("T")
 # The slowest reads, such as a list of backups in an object store, take a few seconds.

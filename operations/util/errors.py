@@ -7,7 +7,7 @@ from typing import TypeVar
 from pyinfra import host, state
 from pyinfra.api.exceptions import DeployError, OperationError
 
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
 
 T = TypeVar("T")
 ABOVE = "The host's own error is printed above. Nothing was changed there."

@@ -6,16 +6,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from pyinfra import logger, state
 from pyinfra.api.operation import OperationMeta
 
-from facts.services import LastError, RecentLog
-from operations import run
-from operations.internals import steps
-from operations.internals.log import last_errors
-from operations.util.reading import read_if_up
-from operations.util.run_state import per_run
-from operations.util.screen import operation_name
-from pgha.errors import ClusterError
-from pgha.systems.logs import excerpt, of_start
-from pgha.text import listed, printable
+from pgha.facts.services import LastError, RecentLog
+from pgha.model.errors import ClusterError
+from pgha.model.systems.logs import excerpt, of_start
+from pgha.model.text import listed, printable
+from pgha.operations import run
+from pgha.operations.internals import steps
+from pgha.operations.internals.log import last_errors
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import operation_name
 
 AGAIN = "Remove the cause, and run the same command again."
 MOST_LINES = 5  # of a program's output, in an error

@@ -3,7 +3,7 @@
 A file arrives over stdin next to its final path, with its final owner and mode. The service's own
 check command validates it there, and a rename puts it in place. So no process reads half a file,
 and no secret appears in a command line, a world-readable file or a log. Below a directory that a
-service user owns, this user does it instead of root (facts/as_owner.py).
+service user owns, this user does it instead of root (pgha/facts/as_owner.py).
 """
 
 import difflib
@@ -24,15 +24,15 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
-from facts.as_owner import AS_OWNER
-from facts.files import ComponentState, FilesAndUnits, PathState, redacted
-from operations import Commands
-from operations.internals import steps
-from operations.util import reading
-from operations.util.errors import readable
-from operations.util.screen import say
 from pgha import PROJECT
-from pgha.postgres import session
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.files import ComponentState, FilesAndUnits, PathState, redacted
+from pgha.model.postgres import session
+from pgha.operations import Commands
+from pgha.operations.internals import steps
+from pgha.operations.util import reading
+from pgha.operations.util.errors import readable
+from pgha.operations.util.screen import say
 
 # A service starts right after its file is written, and `ps` truncates ages to whole seconds.
 ROUNDED_SECONDS = 1

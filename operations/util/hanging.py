@@ -9,11 +9,11 @@ from typing import Any, TypeVar
 import gevent
 from pyinfra.api import Host
 
-from facts.host import READ_HANGS, hangs_in
-from facts.processes import READ_PROCESSES, Blocked, blocked_in
-from operations.internals import transport
-from operations.util.connection import HANGING_HINT
-from operations.util.screen import tell
+from pgha.facts.host import READ_HANGS, hangs_in
+from pgha.facts.processes import READ_PROCESSES, Blocked, blocked_in
+from pgha.operations.internals import transport
+from pgha.operations.util.connection import HANGING_HINT
+from pgha.operations.util.screen import tell
 
 T = TypeVar("T")
 # A disk that is only busy recovers within a minute. Quick commands cost no second round trip.

@@ -8,11 +8,11 @@ from typing import Any
 from pyinfra.api import Host, Inventory
 
 from pgha import PROJECT
-from pgha.cluster import Cluster
-from pgha.hosts import GROUPS
-from pgha.inventory.names import InventoryHost
-from pgha.inventory.validation import build_cluster
-from pgha.settings.parameters import normalized
+from pgha.model.cluster import Cluster
+from pgha.model.hosts import GROUPS
+from pgha.model.inventory.names import InventoryHost
+from pgha.model.inventory.validation import build_cluster
+from pgha.model.settings.parameters import normalized
 
 DEFAULTS = PROJECT / "group_data" / "all.py"
 

@@ -5,11 +5,11 @@ from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
 
-from pgha import PROJECT
-from pgha.errors import ClusterError
+from pgha import PACKAGE, PROJECT
+from pgha.model.errors import ClusterError
 
 FOLDER = PROJECT / "docs"
-IS_INSTALLED = PROJECT.parent.name == "pgha_cli"
+IS_INSTALLED = PACKAGE.resolve() == PROJECT
 # Front matter, and comments for the programs that write parts of a page.
 HIDDEN = re.compile(r"\A---\n.*?\n---\n+|(?<=\n)<!--.*?-->\n+| <!--.*?-->", re.DOTALL)
 # Where sections of a page are now. Deployed alerts and users' runbooks still name the old page.

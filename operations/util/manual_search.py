@@ -6,8 +6,8 @@ from contextlib import closing
 from dataclasses import dataclass
 from itertools import pairwise
 
-from operations.util import manual
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations.util import manual
 
 MOST_SECTIONS, MOST_WORDS = 5, 200
 # Its rows lead from messages to the sections that explain them.

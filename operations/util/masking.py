@@ -8,8 +8,8 @@ from urllib.parse import quote
 
 import click
 
-from operations.internals import patches
-from operations.util.screen import terminal
+from pgha.operations.internals import patches
+from pgha.operations.util.screen import terminal
 
 MASK = "*MASKED*"
 # A diff also shows the URL that a file had before, with an older password.

@@ -6,16 +6,16 @@ from pathlib import Path
 
 from pyinfra.api.exceptions import PyinfraError
 
-from operations.internals import runs
-from operations.util import inventories
-from operations.util.errors import original
-from pgha import secrets, sites
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.inventory import project_folder, user_files
-from pgha.secrets import Secrets, store
-from pgha.secrets.store import Source
-from pgha.tls import new_ca, utc_now
+from pgha.model import secrets, sites
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.inventory import project_folder, user_files
+from pgha.model.secrets import Secrets, store
+from pgha.model.secrets.store import Source
+from pgha.model.tls import new_ca, utc_now
+from pgha.operations.internals import runs
+from pgha.operations.util import inventories
+from pgha.operations.util.errors import original
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""The one way to put a package of agents/ on a host.
+"""The one way to put a package of pgha/agents/ on a host.
 
     /usr/local/lib/pgha/NAME-DIGEST/agents/    one version, with agents/common
     /usr/local/bin/pgha-NAME                   the launcher, which names that folder
@@ -12,10 +12,10 @@ from functools import cache
 from pathlib import Path
 from types import ModuleType
 
-from agents import common
-from operations.util import files
-from operations.util.files import File
-from pgha.systems.platforms import PATRONI_PYTHON
+from pgha.agents import common
+from pgha.model.systems.platforms import PATRONI_PYTHON
+from pgha.operations.util import files
+from pgha.operations.util.files import File
 
 LIBRARY = "/usr/local/lib/pgha"
 # Before 4.0.5-4, PGDG's package of Patroni uses the Python of Enterprise Linux, 3.6 or 3.9.
@@ -36,7 +36,8 @@ def of(package: ModuleType, launcher: str, has_patroni: bool = True) -> list[Fil
     """Return the files of a program, and last its launcher."""
     folder = _folder(package)
     python = f'"$({PATRONI_PYTHON if has_patroni else OTHER_PYTHON})" -ES'
-    script = files.render("system/launcher.j2", folder=folder, python=python, name=package.__name__)
+    name = package.__name__.removeprefix("pgha.")
+    script = files.render("system/launcher.j2", folder=folder, python=python, name=name)
     desired = modules(package, folder)
     names = (name.removesuffix(".py").replace("/", ".") for name in _sources(package))
     # Without the sync, a power failure could leave the new launcher with empty modules.
@@ -59,7 +60,7 @@ def remove_others(package: ModuleType, released: str = "") -> str:
 
 def _folder(package: ModuleType) -> str:
     digest = hashlib.sha256(repr(_sources(package)).encode()).hexdigest()
-    return f"{LIBRARY}/{package.__name__.removeprefix('agents.')}-{digest[:12]}"
+    return f"{LIBRARY}/{package.__name__.removeprefix('pgha.agents.')}-{digest[:12]}"
 
 
 @cache

@@ -18,12 +18,12 @@ from pyinfra.api import FactBase
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.context import ctx_config, ctx_host
 
-from facts.together import Request, Together
-from operations.internals import steps
-from operations.util import connection
-from operations.util.arguments import of_pgha
-from operations.util.run_state import per_run
-from pgha.errors import ClusterError
+from pgha.facts.together import Request, Together
+from pgha.model.errors import ClusterError
+from pgha.operations.internals import steps
+from pgha.operations.util import connection
+from pgha.operations.util.arguments import of_pgha
+from pgha.operations.util.run_state import per_run
 
 T = TypeVar("T")
 # Without -y, a deploy may wait for its confirmation for hours, while the hosts change.

@@ -6,7 +6,7 @@ from typing import ParamSpec, TypeVar
 
 from gevent.lock import BoundedSemaphore
 
-from operations.internals import runs
+from pgha.operations.internals import runs
 
 P = ParamSpec("P")
 T = TypeVar("T")

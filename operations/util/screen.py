@@ -18,11 +18,11 @@ from pyinfra import host, state
 from pyinfra.api.state import BaseStateCallback
 from typing_extensions import override
 
-from operations.internals import steps
-from operations.util import manual
-from pgha import tasks
-from pgha.errors import ClusterError
-from pgha.text import bullets, count, duration
+from pgha.model import tasks
+from pgha.model.errors import ClusterError
+from pgha.model.text import bullets, count, duration
+from pgha.operations.internals import steps
+from pgha.operations.util import manual
 
 REDRAW_SECONDS, ERASE = 0.5, "\r\033[K"
 HEADING = "== "  # what the names of phases start with

@@ -8,12 +8,12 @@ a database's label, so that confined tools can work with it.
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.selinux import SelinuxBooleans, SelinuxLabels, SelinuxMode
-from operations import Commands, operation
-from operations.util.reading import read
-from pgha.errors import ClusterError
-from pgha.systems.platforms import Platform
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.selinux import SelinuxBooleans, SelinuxLabels, SelinuxMode
+from pgha.model.errors import ClusterError
+from pgha.model.systems.platforms import Platform
+from pgha.operations import Commands, operation
+from pgha.operations.util.reading import read
 
 DATABASE, SSH = "postgresql_db_t", "ssh_home_t"
 # By default, HAProxy and keepalived's check script may only connect to web ports.

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from operations import Commands
-from operations.util import files
-from operations.util.files import Directory, File
+from pgha.operations import Commands
+from pgha.operations.util import files
+from pgha.operations.util.files import Directory, File
 
 # A second after the start. On failure, it prints what the service has logged.
 STILL_RUNS = (

@@ -13,8 +13,8 @@ from typing import Any
 
 from pyinfra.api import Host
 
-from operations.util import spawning, ssh_keys
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations.util import spawning, ssh_keys
 
 CONNECT_SECONDS = 5
 SYSTEM_CONFIGURATION = "/etc/ssh/ssh_config"

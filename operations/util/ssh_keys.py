@@ -9,8 +9,8 @@ from pathlib import Path
 
 from gevent.lock import Semaphore
 
-from operations.util import screen, spawning
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations.util import screen, spawning
 
 ASKPASS = Path(__file__).with_name("ssh_askpass")
 HINT = "Add the key to your SSH agent with ssh-add, or run this at a terminal."

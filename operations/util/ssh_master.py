@@ -16,9 +16,9 @@ import gevent
 from gevent.lock import Semaphore
 from pyinfra.api import Host
 
-from operations.internals.transport import Master
-from operations.util import spawning, ssh, ssh_keys
-from operations.util.errors import report_errors
+from pgha.operations.internals.transport import Master
+from pgha.operations.util import spawning, ssh, ssh_keys
+from pgha.operations.util.errors import report_errors
 
 AUTHENTICATION_SECONDS = 30
 KEEPALIVE_SECONDS = 30

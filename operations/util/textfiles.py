@@ -3,10 +3,10 @@
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from operations import Commands
-from operations.util import files
-from pgha.cluster import Node
+from pgha.facts.as_owner import AS_OWNER
+from pgha.model.cluster import Node
+from pgha.operations import Commands
+from pgha.operations.util import files
 
 
 def path(node: Node, name: str) -> str:

@@ -3,11 +3,11 @@
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
-from facts.services import LastRun, UnitRun
-from operations import Commands
-from operations.util.reading import read
-from operations.util.wait import wait_until
-from pgha.errors import ClusterError
+from pgha.facts.services import LastRun, UnitRun
+from pgha.model.errors import ClusterError
+from pgha.operations import Commands
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import wait_until
 
 # The work itself may take days. This is how long the host may be unreachable meanwhile.
 UNREACHABLE_SECONDS = 600.0

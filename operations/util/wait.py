@@ -7,13 +7,13 @@ from dataclasses import dataclass, field
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
-from facts.services import LOG_SECONDS, LastError
-from operations import operation
-from operations.util import connection
-from operations.util.reading import forget, read
-from operations.util.screen import show_wait
-from pgha.errors import ClusterError
-from pgha.systems.logs import Cause
+from pgha.facts.services import LOG_SECONDS, LastError
+from pgha.model.errors import ClusterError
+from pgha.model.systems.logs import Cause
+from pgha.operations import operation
+from pgha.operations.util import connection
+from pgha.operations.util.reading import forget, read
+from pgha.operations.util.screen import show_wait
 
 # Many states arrive within the first seconds, so a wait looks more often in these.
 PAUSE_SECONDS, SHORT_PAUSE_SECONDS, FIRST_SECONDS = 1.0, 0.25, 4

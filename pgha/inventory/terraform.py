@@ -4,8 +4,8 @@ import json
 from pathlib import Path
 from typing import Any
 
-from pgha.errors import ClusterError
-from pgha.hosts import GROUPS
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import GROUPS
 
 OUTPUT = "pgha_hosts"
 Groups = dict[str, list[tuple[str, dict[str, Any]]]]

@@ -1,4 +1,4 @@
--- Makes a database of the copy log what a migration does. pgha/diagnosis/migration/log.py reads that log.
+-- Makes a database of the copy log what a migration does. pgha/model/diagnosis/migration/log.py reads that log.
 -- The variable `role` is the role of the migration.
 ALTER ROLE :"role" LOGIN CONNECTION LIMIT -1;
 ALTER DATABASE :"DBNAME" CONNECTION LIMIT -1;

@@ -10,10 +10,10 @@ from pathlib import Path
 import pyinfra_cli  # noqa: F401  # gevent has to patch Python's modules before others use them
 from pyinfra.api.exceptions import PyinfraError
 
-from operations import sessions
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha_cli.folder import find_inventory
+from pgha.cli.folder import find_inventory
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.operations import sessions
 from tests.acceptance import hosts, run
 from tests.acceptance.journey import Journey
 

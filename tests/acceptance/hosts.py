@@ -5,10 +5,10 @@ from contextlib import suppress
 
 from pyinfra import inventory
 
-from operations import sessions
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.systems.versions import Program
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.systems.versions import Program
+from pgha.operations import sessions
 
 SECONDS, LOG_LINES, MARK = 120, 60, "pgha-output:"
 # Prints what the test could destroy, or would run beside.

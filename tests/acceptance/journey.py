@@ -10,9 +10,8 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from chaos.catalogue import FAULTS
-from pgha import PROJECT
-from pgha.cluster import Cluster
+from pgha.chaos.catalogue import FAULTS
+from pgha.model.cluster import Cluster
 
 COMMAND_SECONDS, ROWS = 3600, 1000
 DEPLOY, DESTROY = "Deploy", "Destroy"
@@ -51,7 +50,7 @@ class Journey:
         }
 
     def attempt(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
-        command = [sys.executable, str(PROJECT / "pgha_cli"), "-c", str(self.inventory), *arguments]
+        command = [sys.executable, "-m", "pgha", "-c", str(self.inventory), *arguments]
         try:
             return subprocess.run(
                 command, stdin=subprocess.DEVNULL, capture_output=True, text=True,

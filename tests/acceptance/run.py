@@ -8,10 +8,10 @@ from pathlib import Path
 
 import yaml
 
-from pgha.cluster import Cluster
-from pgha.deploy import record
-from pgha.errors import ClusterError
-from pgha.hosts import GROUPS
+from pgha.model.cluster import Cluster
+from pgha.model.deploy import record
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import GROUPS
 from tests.acceptance import hosts
 from tests.acceptance.journey import DEPLOY, Failed, Journey, Skipped
 from tests.acceptance.report import Report, Result, texts_in

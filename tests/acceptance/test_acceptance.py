@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
 from tests.acceptance import hosts, run
 from tests.acceptance.journey import Failed, Journey
 from tests.acceptance.report import Report

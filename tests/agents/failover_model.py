@@ -1,4 +1,4 @@
-"""A model of a failover: Patroni's election, and the gate of agents/early_failover/gate.py.
+"""A model of a failover: Patroni's election, and the gate of pgha/agents/early_failover/gate.py.
 
 The model has no clocks: any step can happen at any time, or never. That covers delayed and lost
 messages, partitions in either direction, and processes that freeze and return. The leader lock can
@@ -29,9 +29,9 @@ from functools import cache, partial
 from itertools import combinations
 from typing import NamedTuple
 
-from agents.common.keys import CONFIG, LOCK, MEMBERS, PRIMARY, SYNC, Key, Keys
-from agents.early_failover import gate
-from agents.early_failover.gate import Position
+from pgha.agents.common.keys import CONFIG, LOCK, MEMBERS, PRIMARY, SYNC, Key, Keys
+from pgha.agents.early_failover import gate
+from pgha.agents.early_failover.gate import Position
 from tests.agents import recreation
 from tests.agents.recreation import Source
 

@@ -9,9 +9,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from agents.common import origin, wal
-from agents.common.keys import LOCK, MEMBERS, PRIMARY, Key, Keys
-from agents.early_failover import gate
+from pgha.agents.common import origin, wal
+from pgha.agents.common.keys import LOCK, MEMBERS, PRIMARY, Key, Keys
+from pgha.agents.early_failover import gate
 from tests.support.create_replica import Member
 
 START, FIRST = "START WAL LOCATION: 0/10\n", 0x100

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from facts.catalog import CatalogRows
-from pgha.procedures.restore.names import written
+from pgha.facts.catalog import CatalogRows
+from pgha.model.procedures.restore.names import written
 from tests.support import wal_search
 from tests.support.accidents import FIRST, SECOND, SETUP, TABLE, plant
 from tests.support.local_postgres import BINARIES, needs_postgres

@@ -8,15 +8,15 @@ import sys
 
 import pytest
 
-from agents.common import keys, origin
-from agents.early_failover import gate, votes
-from agents.site_guard import protocol
+from pgha.agents.common import keys, origin
+from pgha.agents.early_failover import gate, votes
+from pgha.agents.site_guard import protocol
 from tests.defects.inputs import INPUTS, OF_SITE_GUARD
 from tests.support.clusters import ROOT
 
 pytestmark = pytest.mark.slow
 
-SOURCES = [*(ROOT / "agents/early_failover").glob("*.py"), ROOT / "agents/common/keys.py"]
+SOURCES = [*(ROOT / "pgha/agents/early_failover").glob("*.py"), ROOT / "pgha/agents/common/keys.py"]
 IN_DATA = {origin.LABEL, origin.GOAL, origin.REWINDING}
 
 
@@ -61,7 +61,7 @@ def test_each_input_of_the_code_is_listed():
 
 
 def test_each_input_of_the_site_guard_is_listed():
-    sources = (ROOT / "agents/site_guard").glob("*.py")
+    sources = (ROOT / "pgha/agents/site_guard").glob("*.py")
     used = {name for path in sources for name in inputs_in(path.read_text()) if name}
     listed = {name for names in OF_SITE_GUARD.values() for name in names}
     assert {"pg_ctl", "ttl", "pgha_site", "lag.json"} <= used

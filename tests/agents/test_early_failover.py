@@ -14,7 +14,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from agents.common.keys import (
+from pgha.agents.common.keys import (
     CONFIG,
     LOCK,
     PRIMARY,
@@ -24,9 +24,18 @@ from agents.common.keys import (
     Key,
     Keys,
 )
-from agents.early_failover import cancels, gate, pre_promote, probes, pulse, selftest, status, votes
-from agents.early_failover.candidate import attempt
-from agents.early_failover.gate import (
+from pgha.agents.early_failover import (
+    cancels,
+    gate,
+    pre_promote,
+    probes,
+    pulse,
+    selftest,
+    status,
+    votes,
+)
+from pgha.agents.early_failover.candidate import attempt
+from pgha.agents.early_failover.gate import (
     REFUSAL,
     REPORTS,
     Candidate,
@@ -34,9 +43,9 @@ from agents.early_failover.gate import (
     Position,
     Step,
 )
-from agents.early_failover.hangs import Cause, Hang, Stopwatch
-from agents.early_failover.postgres import SESSION, Shutdown
-from agents.early_failover.votes import Rank, Voter
+from pgha.agents.early_failover.hangs import Cause, Hang, Stopwatch
+from pgha.agents.early_failover.postgres import SESSION, Shutdown
+from pgha.agents.early_failover.votes import Rank, Voter
 
 NODE1, NODE2, NODE3 = (f"10.0.0.1{number}" for number in (1, 2, 3))
 QUORUM = {"ttl": 20, "synchronous_mode": "quorum"}

@@ -9,15 +9,15 @@ from typing import Any
 
 import pytest
 
-from agents.accidents import records
-from agents.common.formats import UnknownFormat
-from agents.findings import verification
+from pgha.agents.accidents import records
+from pgha.agents.common.formats import UnknownFormat
+from pgha.agents.findings import verification
 from tests.support.clusters import ROOT
 
 
 def test_the_search_refuses_a_later_version(tmp_path):
     done = subprocess.run(
-        [sys.executable, "-m", "agents.accidents"], input='{"version": 99}', cwd=tmp_path,
+        [sys.executable, "-m", "pgha.agents.accidents"], input='{"version": 99}', cwd=tmp_path,
         env={"PYTHONPATH": str(ROOT)}, capture_output=True, text=True,
     )  # fmt: skip
     assert done.stderr == "this version of pgha cannot read the files of PostgreSQL 99\n"
@@ -42,7 +42,7 @@ def test_the_verification_does_not_take_another_format_for_damage(
     (tmp_path / "PG_VERSION").write_text(f"{version}\n")
     monkeypatch.setattr(verification, "RESULT", tmp_path / "result")
     monkeypatch.setattr(verification, "_wrong_checksums", lambda _: [])
-    monkeypatch.setattr("agents.findings.postgres.value", lambda *_: size)
+    monkeypatch.setattr("pgha.agents.findings.postgres.value", lambda *_: size)
     settings: Any = SimpleNamespace(data_dir=tmp_path)
     assert "cannot read" in verification.verify(settings).error
 

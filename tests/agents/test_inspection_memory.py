@@ -4,8 +4,8 @@ from contextlib import suppress
 
 import pytest
 
-from agents.inspection import memory
-from agents.inspection.repository import Damage, Repository
+from pgha.agents.inspection import memory
+from pgha.agents.inspection.repository import Damage, Repository
 
 
 @pytest.fixture(autouse=True)

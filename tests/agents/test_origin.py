@@ -2,7 +2,7 @@
 
 import pytest
 
-from agents.common import origin
+from pgha.agents.common import origin
 
 START = "START WAL LOCATION: 1/3000028 (file 000000010000000100000003)\n"
 RESTORED = f"{START}LABEL: pgBackRest backup started at 2026-03-01\n"

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from agents.findings import member, needs, readiness
-from agents.findings.model import ARCHIVE, Unmet
+from pgha.agents.findings import member, needs, readiness
+from pgha.agents.findings.model import ARCHIVE, Unmet
 
 SETTINGS: Any = None
 

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from agents.common import origin
-from agents.findings import rewind
-from operations.util import files
+from pgha.agents.common import origin
+from pgha.agents.findings import rewind
+from pgha.operations.util import files
 
 # The script's dry run fails at once. The real run says when it has begun, and waits.
 PG_REWIND = '#!/bin/sh\n[ "$1" != --dry-run ] || exit 1\necho $$; exec sleep 60'

@@ -7,9 +7,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from agents.site_guard import __main__ as guard
-from agents.site_guard import patroni, settings
-from agents.site_guard.protocol import KEY, STANDBY
+from pgha.agents.site_guard import __main__ as guard
+from pgha.agents.site_guard import patroni, settings
+from pgha.agents.site_guard.protocol import KEY, STANDBY
 from tests.defects import alone
 from tests.defects.inputs import EMPTY, MISSING, OF_SITE_GUARD, defects_of
 from tests.support.clusters import CA

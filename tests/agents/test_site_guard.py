@@ -5,11 +5,11 @@ from random import Random
 
 import pytest
 
-from agents.site_guard import protocol
-from agents.site_guard.lag import MAX_SAMPLES, Lag
-from agents.site_guard.protocol import KEY, STANDBY, Member, Site
-from pgha.postgres.patroni_config import _flatten, _nest
-from pgha.sites import site_report
+from pgha.agents.site_guard import protocol
+from pgha.agents.site_guard.lag import MAX_SAMPLES, Lag
+from pgha.agents.site_guard.protocol import KEY, STANDBY, Member, Site
+from pgha.model.postgres.patroni_config import _flatten, _nest
+from pgha.model.sites import site_report
 from tests.support.sites import LOST, NOW, SOURCE, site
 
 WRITER, FOLLOWER = site("primary"), site("standby_leader")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from agents.early_failover import gate
+from pgha.agents.early_failover import gate
 from tests.agents.timeline_model import MOST_TIMELINES, Model, explore
 
 pytestmark = pytest.mark.slow

@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from agents.findings.memory import HostMemory, shortage
-from agents.findings.trial import OPEN_FILES, UNDECIDED
+from pgha.agents.findings.memory import HostMemory, shortage
+from pgha.agents.findings.trial import OPEN_FILES, UNDECIDED
 from tests.support.clusters import ROOT
 from tests.support.local_postgres import needs_postgres, running_server
 
@@ -15,7 +15,7 @@ AUTO, BASE, HBA = "postgresql.auto.conf", "base.conf", "pg_hba.conf"
 # The modules are imported as root, since postgres may be unable to read them.
 TRIAL = """
 import os, pwd, sys
-from agents.findings import model, trial
+from pgha.agents.findings import model, trial
 user = pwd.getpwnam("postgres"); os.setgid(user.pw_gid); os.setuid(user.pw_uid)
 print(trial.error(model.Settings(sys.argv[1], "", 0, "", 0, {}, {}, {})))
 """

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from agents.common.keys import CONFIG, LOCK, Key, Keys, Transaction
-from agents.upgrade import primary, replica
-from agents.upgrade.member import SYSTEM, Failure, Member, Settings
+from pgha.agents.common.keys import CONFIG, LOCK, Key, Keys, Transaction
+from pgha.agents.upgrade import primary, replica
+from pgha.agents.upgrade.member import SYSTEM, Failure, Member, Settings
 
 OLD, NEW, CONTROL = "7", "8", "data/global/pg_control"
 
@@ -157,7 +157,7 @@ class FakeMember(Member):
 @pytest.fixture(autouse=True)
 def without_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = count()
-    monkeypatch.setattr("agents.upgrade.member.time", type("Time", (), {
+    monkeypatch.setattr("pgha.agents.upgrade.member.time", type("Time", (), {
         "sleep": lambda _: None, "monotonic": lambda: next(clock),
     }))  # fmt: skip
 

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from pgha.postgres.patroni_config import dynamic_configuration
+from pgha.model.postgres.patroni_config import dynamic_configuration
 from tests.defects import values
 from tests.defects.election import OLD, Cluster
 from tests.defects.values import VALUES

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from itertools import combinations
 from typing import NamedTuple
 
-from agents.common.keys import CONFIG, LOCK, SYNC, Key, Keys
-from agents.early_failover import gate
-from agents.early_failover.gate import Position
+from pgha.agents.common.keys import CONFIG, LOCK, SYNC, Key, Keys
+from pgha.agents.early_failover import gate
+from pgha.agents.early_failover.gate import Position
 
 NAMES = ("a", "b", "c")
 MOST_TIMELINES = 4

@@ -7,7 +7,7 @@ import json
 import statistics
 from dataclasses import dataclass
 
-from facts.catalog import CatalogRows
+from pgha.facts.catalog import CatalogRows
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 

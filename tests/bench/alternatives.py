@@ -4,8 +4,8 @@ import json
 import shlex
 import sys
 
-from operations.packages.apt import PGDG_SOURCES
-from pgha.deploy.footprint import FILE as FOOTPRINT
+from pgha.model.deploy.footprint import FILE as FOOTPRINT
+from pgha.operations.packages.apt import PGDG_SOURCES
 from tests.testbed import control
 from tests.testbed.hosts import hosts, known_hosts, ssh_key
 

@@ -19,7 +19,7 @@ from pathlib import Path
 
 import yaml
 
-from chaos.target import wait_until
+from pgha.chaos.target import wait_until
 from tests.bench.backup_page import PARTS, PGBENCH_SECONDS, SEGMENTS, page
 from tests.bench.deploy import TESTBED, attempt, deploy, recreate_containers, run_testbed, say
 from tests.testbed import control

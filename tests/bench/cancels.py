@@ -14,9 +14,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from statistics import median
 
-from chaos import steps
-from chaos.load import PROBE, LoadPlan
-from chaos.target import Target, wait_until
+from pgha.chaos import steps
+from pgha.chaos.load import PROBE, LoadPlan
+from pgha.chaos.target import Target, wait_until
 from tests.bench.deploy import TESTBED, attempt, run_testbed, say
 from tests.testbed import control
 

@@ -12,7 +12,7 @@ import time
 STARTED = time.monotonic()
 if __name__ == "__main__":
     sys.path.insert(0, "")
-    from pgha_cli.__main__ import main  # before all other imports, as in `pgha` itself
+    from pgha.__main__ import main  # before all other imports, as in `pgha` itself
 
 import json
 from collections import Counter, defaultdict

@@ -22,7 +22,7 @@ from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from chaos.target import TargetError, wait_until
+from pgha.chaos.target import TargetError, wait_until
 from tests.bench import alternatives, large, tables
 from tests.bench.tables import CHECK, FIRST, STATUS, UNCHANGED, Figures, Run
 from tests.testbed import control
@@ -163,7 +163,7 @@ def measure_several(rounds: int) -> dict[int, list[float]]:
 
     say("deploying four small clusters")
     states.enter_bare(False, PGHA_NODES="4", PGHA_SHARED="1")
-    program, seconds = [sys.executable, "pgha_cli"], dict[int, list[float]]()
+    program, seconds = [sys.executable, "-m", "pgha"], dict[int, list[float]]()
     with tempfile.TemporaryDirectory() as top, ThreadPoolExecutor() as pool:
         [*pool.map(create, (f"node{number}" for number in range(1, 5)))]
         for number, arguments in [(1, ["-c", f"{top}/node1"]), (4, [top])] * rounds:

@@ -24,11 +24,11 @@ from random import Random
 from statistics import median
 from unittest.mock import patch
 
-from chaos import catalogue
-from chaos.catalogue import FAULTS
-from chaos.fault import Fault
-from chaos.steps import in_order, set_early_failover
-from chaos.trial import RECOVERY, Trial
+from pgha.chaos import catalogue
+from pgha.chaos.catalogue import FAULTS
+from pgha.chaos.fault import Fault
+from pgha.chaos.steps import in_order, set_early_failover
+from pgha.chaos.trial import RECOVERY, Trial
 from tests.bench import failover_page
 from tests.bench.deploy import TESTBED, BenchError, attempt, run_testbed, say
 from tests.bench.failover_page import AFTER_TTL, MEASURED, Record

@@ -9,8 +9,8 @@ from datetime import UTC, datetime
 from statistics import median, quantiles
 from typing import Any
 
-from chaos.catalogue import FAULTS
-from chaos.trial import NO_LOSS
+from pgha.chaos.catalogue import FAULTS
+from pgha.chaos.trial import NO_LOSS
 from tests.bench.plots import Bar, chart
 from tests.bench.tables import section
 from tests.testbed.control import ROOT

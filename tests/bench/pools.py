@@ -6,7 +6,7 @@ Both HAProxy hosts serve pgbench at the same time, one with and one without it. 
 import re
 from concurrent.futures import ThreadPoolExecutor
 
-from pgha.postgres.pools import CONFIG
+from pgha.model.postgres.pools import CONFIG
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 

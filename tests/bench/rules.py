@@ -29,7 +29,7 @@ def write_inventory(folder: Path, settings: Mapping[str, Any]) -> Path:
 
 def seconds_of(inventory: Path, *arguments: str) -> float:
     began = time.monotonic()
-    command = [sys.executable, "pgha_cli", "-c", str(inventory), *arguments]
+    command = [sys.executable, "-m", "pgha", "-c", str(inventory), *arguments]
     done = subprocess.run(
         command, cwd=control.product(), capture_output=True, text=True, timeout=deadlines.DEPLOY
     )

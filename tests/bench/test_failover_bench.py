@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from chaos.trial import INVARIANTS, RECOVERY, Trial
+from pgha.chaos.trial import INVARIANTS, RECOVERY, Trial
 from tests.bench import failover
 from tests.bench.deploy import BenchError
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from chaos.trial import NO_LOSS
+from pgha.chaos.trial import NO_LOSS
 from tests.bench import failover, failover_page
 from tests.bench.failover_page import Record
 

@@ -1,7 +1,7 @@
 """Whether the WAL archive is complete, by its files and by pgBackRest's own checks."""
 
-from chaos import invariants
-from chaos.target import Target, TargetError, wait_until
+from pgha.chaos import invariants
+from pgha.chaos.target import Target, TargetError, wait_until
 
 ARCHIVED_SECONDS = 120.0
 # pg_switch_wal() does nothing in an empty segment, so write a message first.

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 
-from chaos import clients, invariants
-from chaos.load import LoadPlan
-from chaos.observations import Probe
-from chaos.steps import PATRONI, POSTMASTER, main_process
-from chaos.target import Target, wait_until
+from pgha.chaos import clients, invariants
+from pgha.chaos.load import LoadPlan
+from pgha.chaos.observations import Probe
+from pgha.chaos.steps import PATRONI, POSTMASTER, main_process
+from pgha.chaos.target import Target, wait_until
 
 FREEZE_SECONDS = 3.0
 

@@ -15,12 +15,12 @@ from itertools import product
 from random import Random
 from threading import Event as Signal
 
-from chaos import disks, steps
-from chaos.catalogue import BEYOND_TTL, CANCELING, SINGLE, START_ETCD_NOW, possible
-from chaos.choose import any_member, replica
-from chaos.fault import Fault
-from chaos.steps import Step, patronictl
-from chaos.target import Target, TargetError, wait_until
+from pgha.chaos import disks, steps
+from pgha.chaos.catalogue import BEYOND_TTL, CANCELING, SINGLE, START_ETCD_NOW, possible
+from pgha.chaos.choose import any_member, replica
+from pgha.chaos.fault import Fault
+from pgha.chaos.steps import Step, patronictl
+from pgha.chaos.target import Target, TargetError, wait_until
 
 OF_PRIMARY = {
     "Patroni": ["patroni-stays-frozen"],

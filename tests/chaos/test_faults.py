@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from chaos import catalogue, report, steps, trial
-from chaos.catalogue import FAULTS
-from chaos.clients import LoadResult
-from chaos.observations import Probe, Write
-from chaos.steps import isolate, place_etcd_leader, send_signal
-from chaos.target import Target, TargetError
-from chaos.trial import Trial
+from pgha.chaos import catalogue, report, steps, trial
+from pgha.chaos.catalogue import FAULTS
+from pgha.chaos.clients import LoadResult
+from pgha.chaos.observations import Probe, Write
+from pgha.chaos.steps import isolate, place_etcd_leader, send_signal
+from pgha.chaos.target import Target, TargetError
+from pgha.chaos.trial import Trial
 from tests.chaos import search
 from tests.support.clusters import cluster_with
 

@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from chaos import invariants, observations
-from chaos.observations import Observation, Probe, Read, ReplicaCheck, Write
+from pgha.chaos import invariants, observations
+from pgha.chaos.observations import Observation, Probe, Read, ReplicaCheck, Write
 
 NODES = {"node1": "10.0.0.11", "node2": "10.0.0.12", "node3": "10.0.0.13"}
 ONE, TWO, THREE = NODES.values()

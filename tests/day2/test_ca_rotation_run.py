@@ -14,12 +14,12 @@ from typing import NamedTuple
 
 import pytest
 
-from operations import secrets
-from pgha.deploy.record import Record
-from pgha.secrets import ca_rotation
-from pgha.secrets.store import read_file
-from pgha.secrets.store import text as secrets_text
-from pgha.tls import NEW_CA_HINT, new_ca, utc_now
+from pgha.model.deploy.record import Record
+from pgha.model.secrets import ca_rotation
+from pgha.model.secrets.store import read_file
+from pgha.model.secrets.store import text as secrets_text
+from pgha.model.tls import NEW_CA_HINT, new_ca, utc_now
+from pgha.operations import secrets
 from tests.support import harness
 from tests.support.clusters import FIVE_HOSTS, SECRETS, STAGES
 from tests.support.scripts import EVERYTHING_SHOWN, FAKE, Run, pyinfra, refused
@@ -184,7 +184,7 @@ def test_a_step_is_saved_only_if_all_hosts_use_the_previous_one(
         (all_hosts | {"haproxy": Record(secrets=STAGES["settled"].generation)}, False),
         ({name: record for name, record in all_hosts.items() if name != "node3"}, False),
     ):
-        monkeypatch.setattr("operations.record.applied", applied)
+        monkeypatch.setattr("pgha.operations.record.applied", applied)
         outcome = harness.run(secrets.replace_file, case)
         assert (outcome.refusal is None) == is_saved
         assert bool(outcome.commands) == is_saved

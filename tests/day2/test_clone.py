@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
 from tests.support.clusters import READER, SOURCE, cluster_with
 from tests.support.scripts import TARGET, Run, data, refused, restore
 

@@ -5,9 +5,9 @@ from types import ModuleType
 
 import pytest
 
-from operations import checks, record, status
-from operations.procedures import restore, switchover, takeover, upgrade
-from operations.procedures.upgrade import major
+from pgha.operations import checks, record, status
+from pgha.operations.procedures import restore, switchover, takeover, upgrade
+from pgha.operations.procedures.upgrade import major
 
 RENAMED: dict[ModuleType, Callable[..., None]] = {
     checks: checks.check_cluster,

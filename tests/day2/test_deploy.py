@@ -17,7 +17,7 @@ import pytest
 import yaml
 
 from pgha import PROJECT
-from pgha.secrets import NAMES
+from pgha.model.secrets import NAMES
 from tests.support.clusters import BUCKET, FIVE_HOSTS, OFFSITE, SECRET_VALUES, SECRETS
 from tests.support.scripts import (
     EVERYTHING_SHOWN,
@@ -603,7 +603,7 @@ def test_ctrl_c_fails_and_says_what_to_do() -> None:
 CTRL_C_DURING_AN_EVENT = """
 import signal
 import gevent.event
-from operations import run
+from pgha.operations import run
 
 signal.signal(signal.SIGINT, run.interrupt)
 ended = gevent.event.Event()

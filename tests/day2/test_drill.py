@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 from pyinfra.api.exceptions import PyinfraError
 
-from chaos.catalogue import FAULTS
-from operations.procedures import drill
+from pgha.chaos.catalogue import FAULTS
+from pgha.operations.procedures import drill
 from tests.support.clusters import cluster_with
 from tests.support.scripts import FAKE, pyinfra, refused
 

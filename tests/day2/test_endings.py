@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from pgha.tasks import TASKS
+from pgha.model.tasks import TASKS
 from tests.support.matrix import USES, Condition, run_cell
 from tests.support.programs import LOCAL, NO_ROUTE, PROGRAMS
 from tests.support.scripts import Run, simulate_pgha

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from pgha.tasks import TASKS
+from pgha.model.tasks import TASKS
 from tests.support.clusters import ROOT
 from tests.support.scripts import simulate_pgha
 

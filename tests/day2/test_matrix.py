@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from pgha.tasks import NONE, TASKS, WAY_BACK, State
+from pgha.model.tasks import NONE, TASKS, WAY_BACK, State
 from tests.support.clusters import BUCKET
 from tests.support.matrix import CONDITIONS, OWN_REFUSALS, USES, run_cell
 

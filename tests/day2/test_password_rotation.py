@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from pgha.secrets import NAMES, PASSWORDS
-from pgha.secrets.store import read_file
-from pgha.secrets.store import text as secrets_text
+from pgha.model.secrets import NAMES, PASSWORDS
+from pgha.model.secrets.store import read_file
+from pgha.model.secrets.store import text as secrets_text
 from tests.support.clusters import APP_PASSWORD, SECRET_VALUES, SECRETS
 from tests.support.scripts import EVERYTHING_SHOWN, FAKE, Run, pyinfra, refused, values_in
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from operations.run import PHASES
+from pgha.operations.run import PHASES
 from tests.support.clusters import ROOT
 from tests.support.matrix import UPGRADED
 from tests.support.scripts import Run, data, refused, simulate

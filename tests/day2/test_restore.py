@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from facts.restore import DataDir, RestoreState
-from operations.procedures.restore import finish, undo
-from operations.procedures.restore.plan import RestorePlan, read_plan, unfinished_plan
-from pgha.errors import ClusterError
+from pgha.facts.restore import DataDir, RestoreState
+from pgha.model.errors import ClusterError
+from pgha.operations.procedures.restore import finish, undo
+from pgha.operations.procedures.restore.plan import RestorePlan, read_plan, unfinished_plan
 from tests.support import harness
 from tests.support.clusters import cluster_with
 from tests.support.fact_values import DIRECTORIES, PLAN

@@ -2,8 +2,8 @@
 
 import pytest
 
-from pgha.systems import versions
-from pgha.systems.platforms import Platform
+from pgha.model.systems import versions
+from pgha.model.systems.platforms import Platform
 from tests.support.scripts import simulate
 
 

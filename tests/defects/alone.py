@@ -22,8 +22,8 @@ from pathlib import Path
 from threading import Lock, Thread
 from unittest.mock import patch
 
-from agents.common import etcd
-from agents.early_failover import nftables, pre_promote, service, settings
+from pgha.agents.common import etcd
+from pgha.agents.early_failover import nftables, pre_promote, service, settings
 from tests.defects.inputs import (
     DEFECTS,
     EMPTY,
@@ -127,7 +127,7 @@ class Member:
         (self.data / "postmaster.pid").write_text(f"{self.postmaster.pid}\n\n\n\n\n\n\nready\n")
         for name in PATHS:
             module, constant = name.split(".")
-            path = getattr(sys.modules[f"agents.early_failover.{module}"], constant)
+            path = getattr(sys.modules[f"pgha.agents.early_failover.{module}"], constant)
             self.replace(name, str(self.path(path)))
         for name, value in QUICK.items():
             self.replace(name, value)
@@ -138,12 +138,12 @@ class Member:
         self.replace("dcs.Dcs._post", lambda _, *request: self.etcd.post(*request))
         self.replace("dcs.Dcs._watch", lambda *_: None)
         self.replace("postgres.Postgres.hurry_promotion", lambda _: None)
-        patch("agents.common.etcd.HTTPSConnection").start()
+        patch("pgha.agents.common.etcd.HTTPSConnection").start()
         os.environ["PATH"] = f"{root}/18/bin:{os.environ['PATH']}"
 
     @staticmethod
     def replace(name, value):
-        patch(f"agents.early_failover.{name}", value).start()
+        patch(f"pgha.agents.early_failover.{name}", value).start()
 
     def path(self, name):
         return self.root / name[1:] if name.startswith("/") else self.root / "18/bin" / name

@@ -11,11 +11,11 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
-from chaos import clients, invariants, steps
-from chaos.catalogue import FAULTS
-from chaos.load import LoadPlan
-from chaos.observations import Read
-from chaos.target import Target, TargetError, wait_until
+from pgha.chaos import clients, invariants, steps
+from pgha.chaos.catalogue import FAULTS
+from pgha.chaos.load import LoadPlan
+from pgha.chaos.observations import Read
+from pgha.chaos.target import Target, TargetError, wait_until
 from tests.defects import on_hosts
 from tests.defects.inputs import DEFECTS, Defect
 from tests.defects.routine import TASKS

@@ -18,9 +18,9 @@ from patroni.tags import Tags
 # Patroni's modules import each other, and this one cannot come first.
 from patroni.ha import Ha, _MemberStatus
 
-from agents.common.keys import CONFIG, LOCK, MEMBERS, SYNC, Key, Keys
-from agents.early_failover import gate
-from agents.early_failover.gate import Position, Step
+from pgha.agents.common.keys import CONFIG, LOCK, MEMBERS, SYNC, Key, Keys
+from pgha.agents.early_failover import gate
+from pgha.agents.early_failover.gate import Position, Step
 
 OLD, LSN = "node1", 1000
 FAILOVER_LSN, AHEAD_LSN = LSN + 100, LSN + 200

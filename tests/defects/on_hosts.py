@@ -3,10 +3,10 @@
 import shlex
 from typing import NamedTuple
 
-from chaos import steps
-from chaos.steps import Step
-from chaos.target import Target
-from pgha.cluster import ETCDCTL
+from pgha.chaos import steps
+from pgha.chaos.steps import Step
+from pgha.chaos.target import Target
+from pgha.model.cluster import ETCDCTL
 from tests.defects import values
 from tests.defects.inputs import EMPTY, MALFORMED, MISSING, SLOW, UNWRITABLE, Defect
 

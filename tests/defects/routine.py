@@ -1,8 +1,8 @@
 """Routine work on a member, which a round of `make test-baseline` does while its defect lasts."""
 
-from chaos import steps
-from chaos.steps import Step
-from chaos.target import Target
+from pgha.chaos import steps
+from pgha.chaos.steps import Step
+from pgha.chaos.target import Target
 
 # The marks of this version, and of 0.4.0.
 REWINDS = "test -e /data/pgdata/pgha-rewinding -o -e /var/lib/pgha-early-failover/rewinding"

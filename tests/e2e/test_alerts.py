@@ -15,7 +15,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from chaos import disks
+from pgha.chaos import disks
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.prometheus import HOST, query, sensitive_rules, wait_for

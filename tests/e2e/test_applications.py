@@ -12,8 +12,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from operations.checks.pools import WAIT_SECONDS
-from pgha.text import VERBATIM
+from pgha.model.text import VERBATIM
+from pgha.operations.checks.pools import WAIT_SECONDS
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import broken, described, kinds

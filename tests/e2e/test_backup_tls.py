@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from pgha.tls import ServiceIdentity
+from pgha.model.tls import ServiceIdentity
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import PGBACKREST, archive_wal, has_segments, info, switch_wal

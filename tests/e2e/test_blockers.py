@@ -6,8 +6,8 @@ from contextlib import suppress
 import psycopg
 import pytest
 
-from agents.common.origin import REWINDING
-from chaos import steps
+from pgha.agents.common.origin import REWINDING
+from pgha.chaos import steps
 from tests.defects import routine
 from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed

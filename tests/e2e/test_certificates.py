@@ -13,7 +13,7 @@ import psycopg
 import pytest
 from cryptography import x509
 
-from pgha.tls import CertificateAuthority, ServiceIdentity, new_ca, sign, utc_now
+from pgha.model.tls import CertificateAuthority, ServiceIdentity, new_ca, sign, utc_now
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import verify

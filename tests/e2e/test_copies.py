@@ -74,7 +74,7 @@ for login in (os.environ["OWN_SETTINGS"], "", "user=postgres"):
 
 def test_without_namespaces_a_command_runs_only_unconfined(tmp_path):
     def without_privileges(*words):
-        start = ["setpriv", "--bounding-set=-all", sys.executable, "pgha_cli"]
+        start = ["setpriv", "--bounding-set=-all", sys.executable, "-m", "pgha"]
         done = subprocess.run(
             [*start, "-c", control.INVENTORY, "try", *words, "--", "touch", tmp_path / "ran"],
             cwd=bed.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
@@ -108,7 +108,7 @@ def test_a_file_shows_its_error_and_both_commands_name_an_unlogged_table(tmp_pat
 @contextmanager
 def open_session(idle_seconds=3600):
     start = (
-        "from pgha_cli.__main__ import main; from operations.sessions.copies import server;"
+        "from pgha.__main__ import main; from pgha.operations.sessions.copies import server;"
         f" server.IDLE_SECONDS = {idle_seconds}; main()"
     )
     with subprocess.Popen(

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from agents.findings.verification import RESULT
+from pgha.agents.findings.verification import RESULT
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import described, kinds

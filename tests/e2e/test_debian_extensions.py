@@ -8,12 +8,11 @@ import json
 import os
 import re
 import shlex
-import sys
 from collections import defaultdict
 
 import pytest
 
-from pgha.sql import name_of
+from pgha.model.sql import name_of
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import Folder
@@ -118,7 +117,7 @@ def folder() -> Folder:
     folder = Folder(STATE / bed.NAME / "extensions")
     folder.create()
     program = folder.path / "pgha"
-    program.write_text(f'#!/bin/sh\nexec {sys.executable} {control.product()}/pgha_cli "$@"\n')
+    program.write_text(f'#!/bin/sh\nexec {control.program()} "$@"\n')
     program.chmod(0o755)
     folder.environment["PATH"] = f"{folder.path}:{os.environ['PATH']}"
     folder.configure(

@@ -30,7 +30,7 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     for name, command in {
         "ssh": f"/usr/bin/ssh {LOGIN}",
         "psql": f'{sys.executable} -c "{PSQL}"',
-        "pgha": f"{sys.executable} {bed.ROOT}/pgha_cli",
+        "pgha": f"{sys.executable} -m pgha",
     }.items():
         (folder / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
         (folder / name).chmod(0o755)

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from chaos import steps
+from pgha.chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 

@@ -12,8 +12,8 @@ from dataclasses import replace
 
 import pytest
 
-from chaos import clients, disks, invariants, steps
-from operations.patroni.early_failover import UNIT
+from pgha.chaos import clients, disks, invariants, steps
+from pgha.operations.patroni.early_failover import UNIT
 from tests.e2e.support import deadlines, prometheus, states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control

@@ -21,10 +21,10 @@ from typing import Any
 
 import pytest
 
-from chaos import catalogue
-from chaos.fault import Fault
-from chaos.trial import INVARIANTS, Trial
-from pgha.diagnosis.why.causes import Cause
+from pgha.chaos import catalogue
+from pgha.chaos.fault import Fault
+from pgha.chaos.trial import INVARIANTS, Trial
+from pgha.model.diagnosis.why.causes import Cause
 from tests.bench.failover_page import Record
 from tests.chaos import archive, baseline
 from tests.e2e.support import patroni_from_pypi

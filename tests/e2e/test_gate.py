@@ -13,10 +13,10 @@ from contextlib import contextmanager, suppress
 import psycopg
 import pytest
 
-from agents.early_failover import fence
-from chaos import steps
-from chaos.catalogue import CUT_POWER
-from operations.patroni.early_failover import UNIT
+from pgha.agents.early_failover import fence
+from pgha.chaos import steps
+from pgha.chaos.catalogue import CUT_POWER
+from pgha.operations.patroni.early_failover import UNIT
 from tests.defects import routine
 from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed
@@ -27,7 +27,7 @@ IS_BLOCKED = "timeout 2 bash -c ': </dev/tcp/{}/5432' 2>&1 | grep -q refused && 
 
 
 def pgha(*arguments: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "pgha_cli", "-c", "inventories/docker.py", *arguments]
+    command = [sys.executable, "-m", "pgha", "-c", "inventories/docker.py", *arguments]
     return subprocess.run(
         command, cwd=bed.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True,
         timeout=deadlines.DEPLOY,

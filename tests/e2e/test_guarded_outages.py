@@ -5,7 +5,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from chaos import steps
+from pgha.chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import broken

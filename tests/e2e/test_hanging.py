@@ -11,10 +11,10 @@ from contextlib import ExitStack, chdir, contextmanager, suppress
 import psycopg
 import pytest
 
-from agents.early_failover.votes import REPLACEMENTS
-from chaos import disks, steps
-from chaos.hanging import RESTART_WITHOUT_END
-from pgha.cluster import ETCDCTL
+from pgha.agents.early_failover.votes import REPLACEMENTS
+from pgha.chaos import disks, steps
+from pgha.chaos.hanging import RESTART_WITHOUT_END
+from pgha.model.cluster import ETCDCTL
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import pgha

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 import pytest
 
-from chaos.catalogue import CUT_POWER
-from pgha.tasks import NONE, TASKS
+from pgha.chaos.catalogue import CUT_POWER
+from pgha.model.tasks import NONE, TASKS
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import archive_wal

@@ -5,8 +5,8 @@ from random import Random
 
 import pytest
 
-from chaos.catalogue import FAULTS
-from chaos.fixtures import FILLER
+from pgha.chaos.catalogue import FAULTS
+from pgha.chaos.fixtures import FILLER
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.prometheus import firing, wait_for

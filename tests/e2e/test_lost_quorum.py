@@ -10,7 +10,7 @@ from itertools import count
 import psycopg
 import pytest
 
-from chaos import steps
+from pgha.chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import verify

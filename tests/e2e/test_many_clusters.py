@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from pgha.dashboards import DASHBOARDS
+from pgha.model.dashboards import DASHBOARDS
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import adapted, printed

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from operations.monitoring import server
-from pgha.dashboards import DASHBOARDS
-from pgha.metrics import PORTS, PROMETHEUS_PORT
+from pgha.model.dashboards import DASHBOARDS
+from pgha.model.metrics import PORTS, PROMETHEUS_PORT
+from pgha.operations.monitoring import server
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed

@@ -5,8 +5,8 @@ from contextlib import nullcontext, suppress
 import psycopg
 import pytest
 
-from agents.findings.model import ARCHIVE, FOLLOW, RETURN, STAGES, TAKE_OVER
-from chaos.target import TargetError
+from pgha.agents.findings.model import ARCHIVE, FOLLOW, RETURN, STAGES, TAKE_OVER
+from pgha.chaos.target import TargetError
 from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.sampling import sample

@@ -14,7 +14,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from chaos import steps
+from pgha.chaos import steps
 from tests.e2e.support import deadlines, scram
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import broken

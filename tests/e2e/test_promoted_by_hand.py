@@ -2,8 +2,8 @@
 
 import pytest
 
-from chaos import steps
-from chaos.catalogue import CUT_POWER
+from pgha.chaos import steps
+from pgha.chaos.catalogue import CUT_POWER
 from tests.e2e.support import deadlines, needs
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.backups import archive_wal, switch_wal

@@ -15,7 +15,7 @@ from random import Random
 
 import pytest
 
-from chaos.target import Target, TargetError
+from pgha.chaos.target import Target, TargetError
 from tests.chaos import search
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed

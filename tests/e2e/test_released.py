@@ -141,7 +141,7 @@ def test_the_examples_of_the_released_documentation_still_work(
 
 
 def test_the_new_commands_work_in_the_old_folder(inventory: Path) -> None:
-    pgha = [sys.executable, str(bed.ROOT / "pgha_cli")]
+    pgha = [sys.executable, "-m", "pgha"]
     for command in (["status"], ["check"], ["psql", "app", "-c", "TABLE orders"], ["drift"]):
         done = subprocess.run(
             [*pgha, *command], cwd=inventory.parent, stdin=subprocess.DEVNULL, capture_output=True,

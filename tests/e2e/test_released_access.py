@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import psycopg
 import pytest
 
-from pgha.tls import ServiceIdentity
+from pgha.model.tls import ServiceIdentity
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control

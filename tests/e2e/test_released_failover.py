@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from chaos.catalogue import FAULTS
+from pgha.chaos.catalogue import FAULTS
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control

@@ -12,8 +12,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from chaos import steps
-from pgha.systems.versions import Feature
+from pgha.chaos import steps
+from pgha.model.systems.versions import Feature
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 

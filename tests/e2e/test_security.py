@@ -12,8 +12,8 @@ import psycopg
 import pytest
 import yaml
 
-from pgha.systems.versions import Feature
-from pgha.tls import CA_FILE, ServiceIdentity
+from pgha.model.systems.versions import Feature
+from pgha.model.tls import CA_FILE, ServiceIdentity
 from tests.e2e.support import testbed as bed
 
 NODE1 = bed.HOSTS["node1"].address

@@ -7,7 +7,7 @@ import psycopg
 import pytest
 import yaml
 
-from chaos.target import Target
+from pgha.chaos.target import Target
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.testbed import control

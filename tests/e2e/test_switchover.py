@@ -1,6 +1,6 @@
 """A switchover moves the primary if all members that answer are healthy, or is refused."""
 
-from chaos import steps
+from pgha.chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 

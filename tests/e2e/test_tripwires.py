@@ -4,13 +4,11 @@ The steps are in tests/support/tripwires.py. Each continues where the one before
 PGHA_RELEASE runs them with an earlier commit.
 """
 
-import shlex
-import sys
 from urllib.parse import quote
 
 import pytest
 
-from pgha.sql import name_of
+from pgha.model.sql import name_of
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import Folder
@@ -50,7 +48,7 @@ SETTINGS = {
 
 
 def run(folder: Folder, command: str) -> str:
-    pgha = shlex.join([sys.executable, str(control.product() / "pgha_cli")])
+    pgha = control.program()
     source = f"postgresql://postgres@{bed.HOSTS['pgbackrest'].address}:{SOURCE_PORT}"
     start = f'pgha() {{ {pgha} "$@"; }}; SOURCE={source}/{quote(DATABASE, safe="")}'
     return folder.run(f"{start}\n{command}")

@@ -4,8 +4,8 @@ import shlex
 
 import pytest
 
-from pgha.postgres.session import dbname
-from pgha.tasks import TASKS
+from pgha.model.postgres.session import dbname
+from pgha.model.tasks import TASKS
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import start_pgha
 from tests.support import settable

@@ -7,10 +7,10 @@ from random import Random
 
 import pytest
 
-from chaos import steps, trial
-from chaos.catalogue import BEYOND_TTL
-from chaos.fault import Fault
-from chaos.steps import in_order, power, shell
+from pgha.chaos import steps, trial
+from pgha.chaos.catalogue import BEYOND_TTL
+from pgha.chaos.fault import Fault
+from pgha.chaos.steps import in_order, power, shell
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.checks import described

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from pyinfra_testing.util import get_command_string  # type: ignore[import-untyped]
 
-from facts.as_owner import AS_OWNER
+from pgha.facts.as_owner import AS_OWNER
 from tests.support import harness
 from tests.support.cases import CASES, operation_of, read_case
 

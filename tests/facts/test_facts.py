@@ -24,17 +24,17 @@ from pyinfra.connectors.util import make_unix_command
 from pyinfra_testing.facts import make_fact_tests
 from pyinfra_testing.util import get_command_string  # type: ignore[import-untyped]
 
-from facts import MARK, Fact
-from facts.as_owner import AS_OWNER
-from facts.files import FilesAndUnits, KnownFilesAndUnits, redacted
-from facts.host import DataDirectory
-from facts.patroni import AppliedConfiguration, PatroniStatus
-from facts.pgbackrest import PgbackrestInfo
-from facts.restorable import ArchiveListing, RestorableBackups
-from facts.restore import RestoreProgress
-from facts.ssh import SshKeys
-from pgha.deploy.record import Record
-from pgha.procedures.restore.pitr import Archive, Backup
+from pgha.facts import MARK, Fact
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.files import FilesAndUnits, KnownFilesAndUnits, redacted
+from pgha.facts.host import DataDirectory
+from pgha.facts.patroni import AppliedConfiguration, PatroniStatus
+from pgha.facts.pgbackrest import PgbackrestInfo
+from pgha.facts.restorable import ArchiveListing, RestorableBackups
+from pgha.facts.restore import RestoreProgress
+from pgha.facts.ssh import SshKeys
+from pgha.model.deploy.record import Record
+from pgha.model.procedures.restore.pitr import Archive, Backup
 from tests.support.clusters import APP_PASSWORD, ROOT
 from tests.support.local_facts import read
 from tests.support.sessions import shortened
@@ -50,7 +50,7 @@ def _without_definitions(command: StringCommand) -> str:
 pyinfra_testing.facts.get_command_string = _without_definitions
 
 for _folder in sorted(FOLDER.iterdir()):
-    globals()[f"Test{_folder.name}"] = make_fact_tests("facts", _folder.name, _folder)
+    globals()[f"Test{_folder.name}"] = make_fact_tests("pgha.facts", _folder.name, _folder)
 
 
 def test_files_and_units_leaves_out_missing_paths(tmp_path: Path) -> None:
@@ -114,7 +114,7 @@ def test_the_record_of_a_host_lists_what_to_read(
 ) -> None:
     file, absent, record = (tmp_path / name for name in ("file", "absent", "applied.json"))
     file.touch()
-    monkeypatch.setattr("facts.files.FILE", str(record))
+    monkeypatch.setattr("pgha.facts.files.FILE", str(record))
     assert read(KnownFilesAndUnits()) == {"paths": {}, "units": {}}
     record.write_text(Record(name="node1", read_paths=f"{file} {absent}").text())
     assert read(KnownFilesAndUnits())["paths"].keys() == {str(file)}
@@ -374,7 +374,7 @@ def test_a_missing_command_is_recognized_behind_a_banner() -> None:
 
 
 def test_every_fact_ignores_a_banner() -> None:
-    for path in (ROOT / "facts").glob("[a-z]*.py"):
-        for name, member in vars(import_module(f"facts.{path.stem}")).items():
+    for path in (ROOT / "pgha/facts").glob("[a-z]*.py"):
+        for name, member in vars(import_module(f"pgha.facts.{path.stem}")).items():
             if isinstance(member, type) and issubclass(member, FactBase) and member is not FactBase:
                 assert issubclass(member, Fact), name

@@ -11,16 +11,16 @@ from pathlib import Path
 import pytest
 from pyinfra.api import FactBase, StringCommand
 
-from facts import lock
-from facts.foreign import HEADER, ForeignSoftware
-from facts.lock import LockHolder
-from facts.record import HostRecord
-from facts.together import Together
-from operations.util import files
-from pgha.cluster import Cluster
-from pgha.deploy import record
-from pgha.deploy.record import Record
-from pgha.tls import ServiceIdentity
+from pgha.facts import lock
+from pgha.facts.foreign import HEADER, ForeignSoftware
+from pgha.facts.lock import LockHolder
+from pgha.facts.record import HostRecord
+from pgha.facts.together import Together
+from pgha.model.cluster import Cluster
+from pgha.model.deploy import record
+from pgha.model.deploy.record import Record
+from pgha.model.tls import ServiceIdentity
+from pgha.operations.util import files
 from tests.support.clusters import SECRETS
 from tests.support.local_facts import read
 

@@ -4,10 +4,10 @@ import shlex
 
 import pytest
 
-from agents.findings.memory import HostMemory
-from facts.parameters import TemporaryInstance, start_script
-from facts.services import LastError
-from pgha.systems.logs import Cause
+from pgha.agents.findings.memory import HostMemory
+from pgha.facts.parameters import TemporaryInstance, start_script
+from pgha.facts.services import LastError
+from pgha.model.systems.logs import Cause
 
 
 def test_last_error() -> None:

@@ -3,8 +3,8 @@
 import json
 from pathlib import Path
 
-from facts.unfinished import Unfinished
-from pgha.procedures import states
+from pgha.facts.unfinished import Unfinished
+from pgha.model.procedures import states
 from tests.support import local_facts
 
 

@@ -14,12 +14,12 @@ from dataclasses import replace as _replace
 
 from pyinfra.api import Host as _Host
 
-from facts.together import Together as _Together
-from pgha.hosts import GROUPS as _GROUPS
-from pgha.metrics import PORTS as _PORTS
-from pgha.postgres.patroni_config import dynamic_configuration
-from pgha.systems.platforms import Platform as _Platform
-from pgha.systems.sizing import Hardware as _Hardware
+from pgha.facts.together import Together as _Together
+from pgha.model.hosts import GROUPS as _GROUPS
+from pgha.model.metrics import PORTS as _PORTS
+from pgha.model.postgres.patroni_config import dynamic_configuration
+from pgha.model.systems.platforms import Platform as _Platform
+from pgha.model.systems.sizing import Hardware as _Hardware
 from tests.support.clusters import ADDRESSES as _ADDRESSES
 from tests.support.clusters import BUCKET as _BUCKET
 from tests.support.clusters import FIVE_HOSTS as _FIVE_HOSTS

@@ -5,8 +5,8 @@ import shutil
 
 import pytest
 
-from facts.additions import DataAdditions
-from operations.patroni import additions
+from pgha.facts.additions import DataAdditions
+from pgha.operations.patroni import additions
 from tests.support.clusters import cluster_with
 from tests.support.local_facts import read
 from tests.support.local_postgres import needs_postgres, running_server

@@ -4,7 +4,7 @@ import configparser
 
 import pytest
 
-from operations.pgbackrest import hosts
+from pgha.operations.pgbackrest import hosts
 from tests.support import harness
 from tests.support.clusters import OFFSITE
 

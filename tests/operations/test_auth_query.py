@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from facts.postgresql import PoolerAccess
-from operations.pgbouncer import ACCESS, is_granted
-from pgha.secrets.scram import OF_NO_PASSWORD
+from pgha.facts.postgresql import PoolerAccess
+from pgha.model.secrets.scram import OF_NO_PASSWORD
+from pgha.operations.pgbouncer import ACCESS, is_granted
 from tests.support.local_postgres import needs_postgres, running_server
 
 pytestmark = needs_postgres

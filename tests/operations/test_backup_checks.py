@@ -7,15 +7,15 @@ from unittest.mock import patch
 import pytest
 import yaml
 
-from facts.archive import ArchiveBacklog
-from facts.files import UnitState
-from facts.pgbackrest import Backup, Repository, ScheduledCheckResult
-from facts.services import UnitRun
-from operations.checks import archive, backups
-from operations.checks.result import CheckResult
-from operations.pgbackrest.hosts import create_stanza
-from pgha.cluster import Cluster
-from pgha.procedures.restore.pitr import Archive
+from pgha.facts.archive import ArchiveBacklog
+from pgha.facts.files import UnitState
+from pgha.facts.pgbackrest import Backup, Repository, ScheduledCheckResult
+from pgha.facts.services import UnitRun
+from pgha.model.cluster import Cluster
+from pgha.model.procedures.restore.pitr import Archive
+from pgha.operations.checks import archive, backups
+from pgha.operations.checks.result import CheckResult
+from pgha.operations.pgbackrest.hosts import create_stanza
 from tests.support import harness
 from tests.support.cases import FOLDER
 from tests.support.clusters import OFFSITE, SECRETS, cluster_with
@@ -106,7 +106,7 @@ def test_the_check_does_not_wait_for_an_unreachable_repository() -> None:
     node: Any = SimpleNamespace(cluster=cluster_with(pgbackrest_repositories=[OFFSITE]))
     with (
         patch.object(archive, "switch_wal", return_value="0A"),
-        patch("operations.run.includes_host", return_value=True),
+        patch("pgha.operations.run.includes_host", return_value=True),
         patch.object(archive, "read", side_effect=[found, "0A-sum.zst"]),
     ):
         segment, missing, seconds, _, error = archive.collect_archiving(node, SECRETS)
@@ -266,7 +266,7 @@ def test_a_failed_unit_names_its_cause(log: list[str], cause: str) -> None:
     last = UnitRun(running=False, failed=True, log=log)
     node: Any = SimpleNamespace(cluster=CLUSTER)
     with (
-        patch("operations.run.active_hosts", return_value=["pgbackrest"]),
+        patch("pgha.operations.run.active_hosts", return_value=["pgbackrest"]),
         patch.object(backups, "read", return_value=None),
         patch.object(backups, "read_if_up", side_effect=[{"units": {name: unit}}, last]),
     ):
@@ -279,7 +279,7 @@ def test_a_failed_first_backup_ends_the_run_with_an_error(
 ) -> None:
     """Also if everything after it succeeds."""
     status: list[int] = []
-    monkeypatch.setattr("operations.run._exit_status", status)
+    monkeypatch.setattr("pgha.operations.run._exit_status", status)
     case = FOLDER / "pgbackrest.hosts.create_stanza" / "backup-fails.yaml"
     harness.run(create_stanza, yaml.safe_load(case.read_text()))
     assert status == [1]

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from operations.pgbackrest import hosts, repositories
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.secrets import store
-from pgha_cli import new
+from pgha.cli import new
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import store
+from pgha.operations.pgbackrest import hosts, repositories
 from tests.support import harness
 from tests.support.clusters import BUCKET, READER, SECRETS, WITH_BUCKET, cluster_with
 

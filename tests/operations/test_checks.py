@@ -10,15 +10,19 @@ from unittest.mock import patch
 
 import pytest
 
-from facts.archive import ArchivedSegment, SwitchedWal
-from facts.files import UnitState
-from facts.gate import GateState
-from facts.network import RoutedSessions, Session
-from facts.patroni import PatroniViews, View
-from facts.pgbackrest import Backup, Repository
-from facts.postgresql import Values
-from operations import checks
-from operations.checks import (
+from pgha.facts.archive import ArchivedSegment, SwitchedWal
+from pgha.facts.files import UnitState
+from pgha.facts.gate import GateState
+from pgha.facts.network import RoutedSessions, Session
+from pgha.facts.patroni import PatroniViews, View
+from pgha.facts.pgbackrest import Backup, Repository
+from pgha.facts.postgresql import Values
+from pgha.model.cluster import Cluster
+from pgha.model.procedures.upgrade.minor import Update
+from pgha.model.safety import EtcdMember, PatroniMember
+from pgha.model.systems.logs import Cause
+from pgha.operations import checks
+from pgha.operations.checks import (
     archive,
     backups,
     firewall,
@@ -30,13 +34,9 @@ from operations.checks import (
     tls,
     watchdog,
 )
-from operations.checks import etcd as etcd_check
-from operations.checks import patroni as patroni_check
-from operations.checks.result import CheckResult, Readings
-from pgha.cluster import Cluster
-from pgha.procedures.upgrade.minor import Update
-from pgha.safety import EtcdMember, PatroniMember
-from pgha.systems.logs import Cause
+from pgha.operations.checks import etcd as etcd_check
+from pgha.operations.checks import patroni as patroni_check
+from pgha.operations.checks.result import CheckResult, Readings
 from tests.support import fact_values, harness
 from tests.support.clusters import OFFSITE, SECRETS, cluster_with
 from tests.support.results import expect
@@ -353,7 +353,7 @@ def test_patroni_gets_two_loops_to_report_a_synchronous_standby(cluster: Cluster
     check = next(check for check in checks.CHECKS if check.name == "patroni")
     facts = {"PatroniViews": {"in turn": [early, healthy]}}
     readings = Readings(dict)
-    with patch("operations.checks.time.sleep"):
+    with patch("pgha.operations.checks.time.sleep"):
         arguments = {"checks": [check], "readings": readings}
         harness.run(checks.run_checks, {"facts": facts, "arguments": arguments})
     assert patroni_check.evaluate(cluster, *readings["patroni"]["node1"]).status == "ok"
@@ -369,7 +369,7 @@ def test_an_election_of_etcd_is_no_failure(cluster: Cluster) -> None:
         "EtcdAlarms": [],
     }
     readings = Readings(dict)
-    with patch("operations.checks.time.sleep"):
+    with patch("pgha.operations.checks.time.sleep"):
         arguments = {"checks": [check], "readings": readings}
         harness.run(checks.run_checks, {"facts": facts, "arguments": arguments})
     assert etcd_check.evaluate(cluster, *readings["etcd"]["node1"]).status == "ok"

@@ -9,10 +9,10 @@ from contextlib import contextmanager
 
 import pytest
 
-from operations.sessions.copies import tool
 from pgha import PROJECT
-from pgha.diagnosis.migration.report import Report
-from pgha.errors import ClusterError
+from pgha.model.diagnosis.migration.report import Report
+from pgha.model.errors import ClusterError
+from pgha.operations.sessions.copies import tool
 from tests.support.clusters import cluster_with
 
 CLUSTER = cluster_with(haproxy_virtual_ip="10.0.0.30", tls_client_names=["db.example.net"])

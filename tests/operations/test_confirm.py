@@ -7,8 +7,8 @@ import pytest
 from pyinfra.api.exceptions import DeployError
 from pyinfra.context import ctx_host
 
-from operations import run
-from operations.preflight import confirm
+from pgha.operations import run
+from pgha.operations.preflight import confirm
 
 
 def confirm_run(

@@ -8,7 +8,7 @@ import gevent
 import pytest
 from pyinfra.context import ctx_host
 
-from operations.util import connection
+from pgha.operations.util import connection
 
 
 class Transport:

@@ -4,12 +4,12 @@ from typing import Any
 
 import pytest
 
-from agents.common.wal import SEGMENT_BYTES, segment_name
-from operations.pgbackrest import inspection
-from operations.procedures.restore.source import BackupSource, choose_path, read_tablespaces
-from pgha.errors import ClusterError
-from pgha.procedures.restore.pitr import Archive, Backup, skip_tablespaces
-from pgha.procedures.restore.targets import parse_target
+from pgha.agents.common.wal import SEGMENT_BYTES, segment_name
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore.pitr import Archive, Backup, skip_tablespaces
+from pgha.model.procedures.restore.targets import parse_target
+from pgha.operations.pgbackrest import inspection
+from pgha.operations.procedures.restore.source import BackupSource, choose_path, read_tablespaces
 from tests.support import harness
 from tests.support.clusters import cluster_with
 
@@ -27,7 +27,7 @@ EMPTY, LATE = "bundle/1 is empty", {"repository": "the inspection has not ended"
 
 @pytest.fixture(autouse=True)
 def _cluster(monkeypatch) -> None:
-    monkeypatch.setattr("operations.run.cluster", cluster_with)
+    monkeypatch.setattr("pgha.operations.run.cluster", cluster_with)
 
 
 def chosen(target: str, found: Any, earlier: Any = None, **source: Any) -> tuple[str, str]:

@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 from pyinfra.api.exceptions import ConnectError
 
-from facts.pgbackrest import PgbackrestInfo
-from operations import run
-from operations.preflight import data
-from pgha.cluster import Node
-from pgha.errors import ClusterError
+from pgha.facts.pgbackrest import PgbackrestInfo
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.operations import run
+from pgha.operations.preflight import data
 from tests.support.clusters import cluster_with
 from tests.support.harness import PLATFORMS
 

@@ -7,18 +7,18 @@ from typing import Any
 import psycopg
 import pytest
 
-from facts.databases import ImportRoles, RoleAccess, ServerObjects
-from operations import record as recording
-from operations.postgresql import databases
-from operations.postgresql import deleted_roles as steps
-from operations.postgresql.deleted_roles import ENDS, POSTPONES, REJECTS, RETURNS
-from operations.sessions.importing.move import CREATE_TABLE, TABLE
-from pgha.cluster import Node
-from pgha.databases import deleted_roles, excess
-from pgha.databases.deleted_roles import FORMER, Access
-from pgha.deploy import record
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
+from pgha.facts.databases import ImportRoles, RoleAccess, ServerObjects
+from pgha.model.cluster import Node
+from pgha.model.databases import deleted_roles, excess
+from pgha.model.databases.deleted_roles import FORMER, Access
+from pgha.model.deploy import record
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.operations import record as recording
+from pgha.operations.postgresql import databases
+from pgha.operations.postgresql import deleted_roles as steps
+from pgha.operations.postgresql.deleted_roles import ENDS, POSTPONES, REJECTS, RETURNS
+from pgha.operations.sessions.importing.move import CREATE_TABLE, TABLE
 from tests.support import fact_values, harness, server_states
 from tests.support.clusters import SECRETS, cluster_with
 from tests.support.local_facts import read

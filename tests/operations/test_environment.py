@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from facts.environment import Environment
-from facts.foreign import Foreign
-from operations.preflight import environment, other_software
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.systems.sshd import days_left, refusing_rule
+from pgha.facts.environment import Environment
+from pgha.facts.foreign import Foreign
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.systems.sshd import days_left, refusing_rule
+from pgha.operations.preflight import environment, other_software
 from tests.support.clusters import ADDRESSES, cluster_with
 from tests.support.harness import PLATFORMS
 from tests.support.refusals import in_form

@@ -4,11 +4,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from facts.etcd import AcceptedPeers, EtcdMembers
-from operations.etcd import members, peers
-from pgha.errors import ClusterError
-from pgha.safety import EtcdMember
-from pgha.tls import ETCD_PEER_NAME, client_certificate, utc_now
+from pgha.facts.etcd import AcceptedPeers, EtcdMembers
+from pgha.model.errors import ClusterError
+from pgha.model.safety import EtcdMember
+from pgha.model.tls import ETCD_PEER_NAME, client_certificate, utc_now
+from pgha.operations.etcd import members, peers
 from tests.support import harness
 from tests.support.cases import FOLDER, read_case
 from tests.support.clusters import CA, cluster_with

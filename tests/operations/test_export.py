@@ -8,9 +8,9 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from operations.monitoring import export
-from pgha.dashboards import DASHBOARDS
-from pgha.errors import ClusterError
+from pgha.model.dashboards import DASHBOARDS
+from pgha.model.errors import ClusterError
+from pgha.operations.monitoring import export
 from tests.support.alerts import ALERTS, PROMTOOL, run
 from tests.support.clusters import SECRETS, cluster_with
 

@@ -8,10 +8,10 @@ from pyinfra.api import Config, Inventory, State
 from pyinfra.api.exceptions import DeployError
 from pyinfra.context import ctx_inventory, ctx_state
 
-from operations.internals.log import LastErrors
-from operations.util import failures
-from operations.util.errors import original, report_errors
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations.internals.log import LastErrors
+from pgha.operations.util import failures
+from pgha.operations.util.errors import original, report_errors
 
 
 @pytest.fixture(autouse=True)

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from agents.findings import damage, journal, metrics, postgres, survey, verification
-from agents.findings.model import Finding, Report, Settings
-from facts.findings import MemberFindings, Pools
-from operations.checks import CHECKS, applications, pools, report
-from operations.checks.result import CheckResult
+from pgha.agents.findings import damage, journal, metrics, postgres, survey, verification
+from pgha.agents.findings.model import Finding, Report, Settings
+from pgha.facts.findings import MemberFindings, Pools
+from pgha.operations.checks import CHECKS, applications, pools, report
+from pgha.operations.checks.result import CheckResult
 from tests.support.alerts import RULES
 from tests.support.clusters import ROOT, cluster_with
 
@@ -77,7 +77,7 @@ def test_metrics_are_bounded_and_escaped() -> None:
 
 
 def test_alerts_select_kinds_that_exist() -> None:
-    paths = [*ROOT.glob("templates/findings/*.sql.j2"), *ROOT.glob("agents/findings/*.py")]
+    paths = [*ROOT.glob("templates/findings/*.sql.j2"), *ROOT.glob("pgha/agents/findings/*.py")]
     words = re.findall(r"""['"](\w+)['"]""", "".join(path.read_text() for path in paths))
     kinds = "|".join(re.findall(r'pgha_finding{kind=~?"([^"]+)"', RULES)).split("|")
     assert {*kinds} <= {*words}

@@ -8,20 +8,20 @@ from typing import Any
 import pytest
 from pyinfra.api import FactBase
 
-from facts import membership
-from facts.footprint import MatchingPaths
-from facts.foreign import HEADER
-from operations import haproxy
-from operations.firewall import firewalld
-from operations.monitoring.server import ALERTMANAGER_CONFIG
-from operations.pgbackrest.clones import HOME
-from operations.procedures.leaving import services, traces
-from operations.procedures.leaving.backups import MOVE
-from operations.procedures.leaving.software import LEFT_BY
-from pgha.cluster import Node
-from pgha.deploy.footprint import FIREWALL, Footprint, guess, unneeded
-from pgha.deploy.membership import ListedHost
-from pgha.tls import DIRECTORY
+from pgha.facts import membership
+from pgha.facts.footprint import MatchingPaths
+from pgha.facts.foreign import HEADER
+from pgha.model.cluster import Node
+from pgha.model.deploy.footprint import FIREWALL, Footprint, guess, unneeded
+from pgha.model.deploy.membership import ListedHost
+from pgha.model.tls import DIRECTORY
+from pgha.operations import haproxy
+from pgha.operations.firewall import firewalld
+from pgha.operations.monitoring.server import ALERTMANAGER_CONFIG
+from pgha.operations.pgbackrest.clones import HOME
+from pgha.operations.procedures.leaving import services, traces
+from pgha.operations.procedures.leaving.backups import MOVE
+from pgha.operations.procedures.leaving.software import LEFT_BY
 from tests.support import harness
 from tests.support.clusters import cluster_with
 from tests.support.rendered import PATRONI, PLATFORMS, written

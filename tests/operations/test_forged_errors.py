@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from agents.findings import journal
+from pgha.agents.findings import journal
 from tests.support.alerts import ALERTS
 from tests.support.clusters import DEFAULTS
 from tests.support.local_postgres import needs_postgres, running_server

@@ -6,8 +6,8 @@ from itertools import islice
 
 import pytest
 
-from facts.processes import READ_PROCESSES, blocked_in
-from operations.util import hanging
+from pgha.facts.processes import READ_PROCESSES, blocked_in
+from pgha.operations.util import hanging
 
 REPORT = 'pgha_member_hangs{member="node1",cause="its disk hangs"} 1\n'
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from operations import checks
-from operations.checks.result import NOTHING, Check, CheckResult
+from pgha.operations import checks
+from pgha.operations.checks.result import NOTHING, Check, CheckResult
 from tests.support import harness
 
 

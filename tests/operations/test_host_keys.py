@@ -6,7 +6,7 @@ import pytest
 from pyinfra.api import Config, Inventory, State
 from pyinfra.context import ctx_inventory
 
-from operations import sessions
+from pgha.operations import sessions
 
 pytestmark = pytest.mark.skipif(not shutil.which("ssh"), reason="there is no ssh")
 STRICT = "StrictHostKeyChecking yes"

@@ -11,10 +11,10 @@ from typing import NamedTuple
 
 import pytest
 
-from chaos.target import wait_until
-from facts.host_needs import HostLacks
-from operations.findings import host_needs
-from pgha.diagnosis import readiness
+from pgha.chaos.target import wait_until
+from pgha.facts.host_needs import HostLacks
+from pgha.model.diagnosis import readiness
+from pgha.operations.findings import host_needs
 from tests.support.local_facts import read
 from tests.support.local_postgres import BINARIES, Server, needs_postgres, temporary_home
 

@@ -9,14 +9,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from psycopg.conninfo import conninfo_to_dict
 
-from operations.checks import postgresql, unfinished
-from operations.sessions.importing import address, locales, obstacles, roles, settings, switch
-from operations.sessions.importing.catalog import Locale, Relation, Role, Server
-from operations.sessions.importing.comparison import Result
-from operations.sessions.importing.obstacles import Survey
-from operations.sessions.psql import SessionError
-from pgha.errors import ClusterError
-from pgha.procedures.states import Work
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.states import Work
+from pgha.operations.checks import postgresql, unfinished
+from pgha.operations.sessions.importing import address, locales, obstacles, roles, settings, switch
+from pgha.operations.sessions.importing.catalog import Locale, Relation, Role, Server
+from pgha.operations.sessions.importing.comparison import Result
+from pgha.operations.sessions.importing.obstacles import Survey
+from pgha.operations.sessions.psql import SessionError
 from tests.support.clusters import cluster_with
 from tests.support.home import Home
 

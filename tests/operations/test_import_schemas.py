@@ -4,10 +4,10 @@ from typing import cast
 
 import pytest
 
-from operations.sessions.importing import access, definitions, script, trial
-from operations.sessions.importing.catalog import Protected, Server
-from operations.sessions.importing.script import Entry, Failure
-from pgha.settings.databases import Database, Schema
+from pgha.model.settings.databases import Database, Schema
+from pgha.operations.sessions.importing import access, definitions, script, trial
+from pgha.operations.sessions.importing.catalog import Protected, Server
+from pgha.operations.sessions.importing.script import Entry, Failure
 
 DUMP = """\\restrict key
 --

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from gevent.subprocess import PIPE, Popen
 
-from operations import sessions
-from operations.sessions.journals import Journals
-from pgha.diagnosis.why.events import Kind
+from pgha.model.diagnosis.why.events import Kind
+from pgha.operations import sessions
+from pgha.operations.sessions.journals import Journals
 from tests.support.clusters import cluster_with
 
 PROGRAMS = {

@@ -4,10 +4,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from facts.lock import TAKEN
-from operations.preflight import lock
-from operations.util import connection
-from pgha.errors import ClusterError
+from pgha.facts.lock import TAKEN
+from pgha.model.errors import ClusterError
+from pgha.operations.preflight import lock
+from pgha.operations.util import connection
 
 EARLIER = "pgha deploy, started by root"
 

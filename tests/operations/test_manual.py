@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from operations.util import manual, manual_search
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations.util import manual, manual_search
 
 
 def test_hints_of_an_installed_package_name_a_command(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -7,18 +7,18 @@ from typing import Any
 
 import pytest
 
-from facts.postgresql import (
+from pgha.facts.postgresql import (
     FileParameters,
     MonitoringRole,
     PoolerAccess,
     RoleLimits,
 )
-from operations import pgbouncer, postgresql
-from operations.checks import drift
-from operations.monitoring import exporters
-from operations.patroni import limits
-from pgha.cluster import Node
-from pgha.procedures import adopt
+from pgha.model.cluster import Node
+from pgha.model.procedures import adopt
+from pgha.operations import pgbouncer, postgresql
+from pgha.operations.checks import drift
+from pgha.operations.monitoring import exporters
+from pgha.operations.patroni import limits
 from tests.support import harness
 from tests.support.clusters import cluster_with
 from tests.support.local_postgres import Server, needs_postgres, running_server

@@ -5,11 +5,11 @@ from functools import partial
 
 import pytest
 
-from agents.findings import survey
-from agents.findings.model import Settings
-from facts.databases import ServerObjects
-from facts.upgrades import VersionedObjects
-from operations.util import files
+from pgha.agents.findings import survey
+from pgha.agents.findings.model import Settings
+from pgha.facts.databases import ServerObjects
+from pgha.facts.upgrades import VersionedObjects
+from pgha.operations.util import files
 from tests.support.local_facts import read
 from tests.support.local_postgres import needs_postgres, running_server
 

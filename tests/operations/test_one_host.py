@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from operations import status
-from operations.pgbackrest import hosts
+from pgha.operations import status
+from pgha.operations.pgbackrest import hosts
 from tests.support import harness
 from tests.support.clusters import FIVE_HOSTS, OFFSITE, cluster_with
 from tests.support.refusals import refusal

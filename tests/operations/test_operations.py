@@ -25,9 +25,9 @@ def test_every_operation_has_cases() -> None:
     with_cases = {path.parent.name for path in CASES}
     for path in modules.rglob("*.py"):
         parts = path.relative_to(modules.parent).with_suffix("").parts
-        module = import_module(".".join(parts).removesuffix(".__init__"))
+        module = import_module(".".join(("pgha", *parts)).removesuffix(".__init__"))
         operations = {
-            f"{module.__name__}.{name}".removeprefix("operations.")
+            f"{module.__name__}.{name}".removeprefix("pgha.operations.")
             for name, member in vars(module).items()
             if getattr(member, "__module__", "") == module.__name__ and hasattr(member, "_inner")
         }

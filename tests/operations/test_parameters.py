@@ -4,12 +4,12 @@ from collections.abc import Mapping, Sequence
 from types import MappingProxyType
 from typing import Any
 
-from operations.patroni import parameters
-from pgha.cluster import Node
-from pgha.deploy import record
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.postgres.patroni_config import dynamic_configuration
+from pgha.model.cluster import Node
+from pgha.model.deploy import record
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.patroni_config import dynamic_configuration
+from pgha.operations.patroni import parameters
 from tests.support import harness
 from tests.support.clusters import DEFAULTS, cluster_with
 

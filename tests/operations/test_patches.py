@@ -15,7 +15,7 @@ from pyinfra.connectors.ssh import SSHConnector
 from pyinfra.connectors.util import CommandOutput
 from pyinfra.context import ctx_inventory, ctx_state
 
-from operations.internals import patches, runs
+from pgha.operations.internals import patches, runs
 
 
 @pytest.fixture

@@ -6,13 +6,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from facts.packages import Transaction
-from operations import packages, run
-from operations.packages import side_effects
-from operations.preflight import bucket
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.systems.platforms import Platform
+from pgha.facts.packages import Transaction
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.systems.platforms import Platform
+from pgha.operations import packages, run
+from pgha.operations.packages import side_effects
+from pgha.operations.preflight import bucket
 from tests.support.clusters import BUCKET, SECRETS, cluster_with
 
 AZURE = {"type": "azure", "account": "a", "container": "c", "path": "/p", "key_type": "auto"}

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from agents import early_failover, findings, site_guard
-from operations.util import files, programs
+from pgha.agents import early_failover, findings, site_guard
+from pgha.operations.util import files, programs
 
 pytestmark = pytest.mark.slow
 

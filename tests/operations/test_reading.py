@@ -9,11 +9,11 @@ import pytest
 from pyinfra.api import FactBase, StringCommand
 from pyinfra.context import ctx_host, ctx_inventory, ctx_state
 
-from facts.files import ComponentState, PathState
-from facts.patroni import PatroniConfig
-from facts.together import Together
-from operations import Commands, operation
-from operations.util import files, reading
+from pgha.facts.files import ComponentState, PathState
+from pgha.facts.patroni import PatroniConfig
+from pgha.facts.together import Together
+from pgha.operations import Commands, operation
+from pgha.operations.util import files, reading
 
 STATE = PathState(mode="644", user="root", group="root", mtime=1, sum="x", lines=[])
 URL = "https://10.0.0.11:8008"

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from operations.util import screen
+from pgha.operations.util import screen
 
 
 def test_a_phase_does_not_count_the_wait_for_an_answer(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,9 +9,9 @@ from pathlib import Path
 import gevent.subprocess
 import pytest
 
-from operations import sessions
-from operations.util import connection
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
+from pgha.operations import sessions
+from pgha.operations.util import connection
 from tests.support.clusters import ROOT, cluster_with
 
 MEMBERS = cluster_with().postgres_members
@@ -72,7 +72,7 @@ def test_a_signal_for_pgha_also_ends_ssh() -> None:
     wait = f"for _ in $(seq 3000); do {is_handled} && break; sleep 0.01; done"
     ssh = ["sh", "-c", f"{wait}; echo $$; exec sleep 60"]
     script = (
-        "import pyinfra_cli; from operations import sessions;"
+        "import pyinfra_cli; from pgha.operations import sessions;"
         f" sessions._ssh = lambda *_: {ssh}; sessions.execute('node1', [])"
     )
     with subprocess.Popen([sys.executable, "-c", script], cwd=ROOT, stdout=subprocess.PIPE) as pgha:

@@ -8,15 +8,15 @@ from typing import Any
 
 import pytest
 
-from agents.findings import postgres as agent
-from agents.findings.model import Settings
-from facts.each_database import EachDatabase
-from facts.host_needs import HostLacks
-from facts.postgresql import Query
-from facts.upgrades import OldestTransaction
-from operations.findings import OF_DATABASE
-from operations.util import files
-from pgha.postgres import session
+from pgha.agents.findings import postgres as agent
+from pgha.agents.findings.model import Settings
+from pgha.facts.each_database import EachDatabase
+from pgha.facts.host_needs import HostLacks
+from pgha.facts.postgresql import Query
+from pgha.facts.upgrades import OldestTransaction
+from pgha.model.postgres import session
+from pgha.operations.findings import OF_DATABASE
+from pgha.operations.util import files
 from tests.support import settable
 from tests.support.clusters import ROOT
 from tests.support.local_facts import read
@@ -24,8 +24,8 @@ from tests.support.local_postgres import needs_postgres, running_server
 
 pytestmark = [pytest.mark.slow, needs_postgres]
 UNDEFINED_FILE = "58P01"  # such as the optional files of libpq
-for _path in (ROOT / "facts").glob("[a-z]*.py"):
-    import_module(f"facts.{_path.stem}")
+for _path in (ROOT / "pgha/facts").glob("[a-z]*.py"):
+    import_module(f"pgha.facts.{_path.stem}")
 QUERIES: list[Any] = [*EachDatabase.__subclasses__(), *Query.__subclasses__()]
 FACTS = [fact for fact in QUERIES if [*signature(fact().command).parameters] == ["psql", "port"]]
 

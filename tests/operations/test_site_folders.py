@@ -6,13 +6,13 @@ import pytest
 from pyinfra.api import State
 from pyinfra.context import ctx_state
 
-from operations import packages
-from operations.preflight import site
-from operations.util import other_site as folders
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.secrets import store
-from pgha.systems.platforms import Platform
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import store
+from pgha.model.systems.platforms import Platform
+from pgha.operations import packages
+from pgha.operations.preflight import site
+from pgha.operations.util import other_site as folders
 from tests.support.clusters import SECRETS, cluster_with
 from tests.support.sites import FIRST, OWN, SECOND
 

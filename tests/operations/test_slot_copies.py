@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from operations.patroni import failover_slots
+from pgha.operations.patroni import failover_slots
 from tests.support import harness
 
 

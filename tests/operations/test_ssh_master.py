@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from operations.util.ssh_master import WHILE_STDIN_IS_OPEN
+from pgha.operations.util.ssh_master import WHILE_STDIN_IS_OPEN
 
 # Like OpenSSH 9.2, if SIGTERM arrives between its look at the flag and its call of poll().
 WAITS_AGAIN = """

@@ -4,10 +4,10 @@ from typing import Any
 
 import pytest
 
-from facts.archive import WalRoom
-from facts.gate import Gate
-from operations import status
-from pgha.procedures import states
+from pgha.facts.archive import WalRoom
+from pgha.facts.gate import Gate
+from pgha.model.procedures import states
+from pgha.operations import status
 from tests.support import harness
 from tests.support.clusters import WITH_BUCKET
 
@@ -66,7 +66,9 @@ def test_status_says_why_no_member_is_promoted(capsys: pytest.CaptureFixture[str
 
 @pytest.mark.parametrize(("other", "role"), [("streaming", "Leader"), ("leader", "Old Leader")])
 def test_a_hanging_primary_is_no_second_leader(capsys, monkeypatch, other: str, role: str) -> None:
-    monkeypatch.setattr("operations.util.connection.hanging", lambda: {"node2": "its disk hangs"})
+    monkeypatch.setattr(
+        "pgha.operations.util.connection.hanging", lambda: {"node2": "its disk hangs"}
+    )
     screen = printed(capsys, facts={"PatroniStatus": {"node1": other, "node2": "leader"}})
     assert f"10.0.0.12 {role} hanging" in " ".join(screen.split())
 

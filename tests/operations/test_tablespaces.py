@@ -4,11 +4,11 @@ from typing import Any
 
 import pytest
 
-from operations.checks import postgresql as check
-from operations.checks.result import NOTHING
-from operations.patroni import tablespaces
-from pgha.cluster import Node
-from pgha.errors import ClusterError
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.operations.checks import postgresql as check
+from pgha.operations.checks.result import NOTHING
+from pgha.operations.patroni import tablespaces
 from tests.support import harness
 from tests.support.clusters import SECRETS, cluster_with
 

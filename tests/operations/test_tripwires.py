@@ -7,33 +7,33 @@ from importlib import import_module
 
 import pytest
 
-from agents.findings import postgres as agent
-from agents.findings.model import Report, Settings
-from facts.each_database import EachDatabase
-from operations.findings import OF_DATABASE, words
-from operations.postgresql.databases import _script
-from operations.util import files
-from pgha.databases import ownership
-from pgha.postgres import session
-from pgha.sql import Statement, name_of
-from pgha.tasks import TASKS
+from pgha.agents.findings import postgres as agent
+from pgha.agents.findings.model import Report, Settings
+from pgha.facts.each_database import EachDatabase
+from pgha.model.databases import ownership
+from pgha.model.postgres import session
+from pgha.model.sql import Statement, name_of
+from pgha.model.tasks import TASKS
+from pgha.operations.findings import OF_DATABASE, words
+from pgha.operations.postgresql.databases import _script
+from pgha.operations.util import files
 from tests.support import tripwires
 from tests.support.clusters import ROOT
 from tests.support.local_postgres import needs_postgres, running_server
 from tests.support.tripwires import DATABASE, HOSTILE, OWNER, as_owner
 
-for _path in (ROOT / "facts").glob("[a-z]*.py"):
-    import_module(f"facts.{_path.stem}")
+for _path in (ROOT / "pgha/facts").glob("[a-z]*.py"):
+    import_module(f"pgha.facts.{_path.stem}")
 FACTS = sorted(EachDatabase.__subclasses__(), key=lambda fact: fact.__name__)
 # The files that start psql without the options, and why they may.
 OWN_OPTIONS = {
-    "facts/findings.py": "PgBouncer's console",
+    "pgha/facts/findings.py": "PgBouncer's console",
     "operations/pgbouncer.py": "PgBouncer's console",
     "templates/pgbouncer/pgha-pause-pools.j2": "PgBouncer's console",
     "templates/pgbouncer/pgha-wait-for-logins.j2": "PgBouncer's console",
-    "facts/network.py": "an application's role",
-    "facts/old_host.py": "it reads all parameters, so it sets only search_path",
-    "facts/parameters.py": "a new, empty server",
+    "pgha/facts/network.py": "an application's role",
+    "pgha/facts/old_host.py": "it reads all parameters, so it sets only search_path",
+    "pgha/facts/parameters.py": "a new, empty server",
     "templates/patroni/pgha-pg-rewind.j2": "the role rewind_user",
     "templates/pgbackrest/pgha-create-replica.j2": "the role replicator",
     "templates/patroni/service.conf.j2": "only CHECKPOINT",
@@ -55,7 +55,7 @@ def test_the_manual_lists_the_unsafe_tasks():
 
 
 def test_whatever_starts_psql_uses_the_options():
-    patterns = ("facts/*.py", "operations/**/*.py", "templates/*/*")
+    patterns = ("pgha/facts/*.py", "operations/**/*.py", "templates/*/*")
     texts = {
         str(path.relative_to(ROOT)): path.read_text(errors="replace")
         for pattern in patterns

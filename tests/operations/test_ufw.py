@@ -1,6 +1,6 @@
 """The commands for a host with ufw and many networks."""
 
-from operations import firewall
+from pgha.operations import firewall
 from tests.support import harness, many_rules
 
 LONGEST_ARGUMENT = 128 * 1024  # MAX_ARG_STRLEN of Linux

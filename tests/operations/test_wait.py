@@ -11,10 +11,10 @@ import pytest
 from pyinfra.api import StringCommand
 from pyinfra.context import ctx_host, ctx_state
 
-from operations.util import wait
-from operations.util.wait import Seen, retry, wait_until
-from pgha.errors import ClusterError
-from pgha.systems.logs import Cause
+from pgha.model.errors import ClusterError
+from pgha.model.systems.logs import Cause
+from pgha.operations.util import wait
+from pgha.operations.util.wait import Seen, retry, wait_until
 
 FATAL = Seen("it is starting", Cause("no such library", "Install it.", is_fatal=True))
 

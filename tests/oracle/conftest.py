@@ -7,8 +7,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from operations import sessions
-from operations.sessions.put_back import rows
+from pgha.operations import sessions
+from pgha.operations.sessions.put_back import rows
 from tests.oracle.scene import Scene
 from tests.support import wal_search
 from tests.support.local_postgres import running_server
@@ -30,8 +30,8 @@ def scene():
         own = Scene(server)
         patches.setattr(sessions, "start", start)
         patches.setattr(rows, "restored", own.restored)
-        patches.setattr("operations.util.screen.terminal", StringIO)
+        patches.setattr("pgha.operations.util.screen.terminal", StringIO)
         patches.setattr(rows, "tell", own.warnings.append)
         patches.setattr(rows, "_show", rows._write_keys)
-        patches.setattr("operations.sessions.psql.gevent", Mock(spawn=threads.apply_async))
+        patches.setattr("pgha.operations.sessions.psql.gevent", Mock(spawn=threads.apply_async))
         yield own

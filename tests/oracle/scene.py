@@ -9,11 +9,11 @@ from io import StringIO
 from itertools import count
 from typing import Any, cast
 
-from facts.catalog import CatalogRows
-from operations.sessions.copies.copy import Database
-from operations.sessions.psql import Tools
-from operations.sessions.put_back import rows, tables
-from pgha.procedures.restore.targets import Target
+from pgha.facts.catalog import CatalogRows
+from pgha.model.procedures.restore.targets import Target
+from pgha.operations.sessions.copies.copy import Database
+from pgha.operations.sessions.psql import Tools
+from pgha.operations.sessions.put_back import rows, tables
 from tests.support import wal_search
 
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from pgha.errors import ClusterError
-from pgha.procedures.restore.accidents import concerns
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore.accidents import concerns
 from tests.oracle import cases
 from tests.oracle.cases import PARENTS
 from tests.support.local_postgres import needs_postgres

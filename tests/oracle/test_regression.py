@@ -10,10 +10,10 @@ from functools import cache
 
 import pytest
 
-from operations.sessions.put_back import definitions
-from pgha.errors import ClusterError
-from pgha.procedures.restore.accidents import concerns
-from pgha.sql import literal
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore.accidents import concerns
+from pgha.model.sql import literal
+from pgha.operations.sessions.put_back import definitions
 from tests.oracle import regression
 from tests.support.local_postgres import needs_postgres
 

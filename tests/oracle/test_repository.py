@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-from agents.inspection.__main__ import SETTLE_SECONDS
-from agents.inspection.memory import SPOOL
+from pgha.agents.inspection.__main__ import SETTLE_SECONDS
+from pgha.agents.inspection.memory import SPOOL
 from tests.support.local_postgres import needs_postgres
 from tests.support.local_repository import Scene, needs_pgbackrest
 

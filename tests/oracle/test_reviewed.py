@@ -2,7 +2,7 @@
 
 import pytest
 
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
 from tests.support.local_postgres import needs_postgres
 
 pytestmark = [pytest.mark.slow, needs_postgres]

@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from pgha.secrets import store
+from pgha.model.secrets import store
 from tests.support import command_line
 from tests.support.clusters import ROOT, SECRETS
 from tests.support.scripts import ENVIRONMENT, Run
@@ -67,10 +67,9 @@ class Project:
 
     def start(self, *words: str, typed: str = "", **state) -> Run:
         """Run `pyinfra` or `pgha` in a process of its own, which has imported nothing yet."""
-        program = "pgha_cli" if words[0] == "pgha" else words[0]
         environment = self.environment(**state) | {"PYTHONPATH": str(ROOT)}
         done = subprocess.run(
-            [sys.executable, "-P", "-m", program, *words[1:]],
+            [sys.executable, "-P", "-m", *words],
             cwd=self.path,
             env=environment,
             input=typed,

@@ -2,9 +2,9 @@
 
 import pytest
 
-from pgha.inventory import project_files, project_folder
-from pgha.secrets import store
-from pgha_cli import folder
+from pgha.cli import folder
+from pgha.model.inventory import project_files, project_folder
+from pgha.model.secrets import store
 from tests.pyinfra_pgha.projects import APP, CALL, CONFIG_LINE, HEAD, PASSWORD, assert_refused
 from tests.support.clusters import ROOT
 
@@ -197,14 +197,14 @@ MODULES = {
     "operations/haproxy.py": "import facts\nNAME = 'submodule'",
     "facts.py": "NAME = 'module'",
     "agents/monitor.py": "NAME = 'namespace'",
-    "pgha/__init__.py": "NAME = 'pgha'",
+    "chaos/__init__.py": "NAME = 'chaos'",
     "templates/__init__.py": "NAME = 'templates'",
 }
 IMPORTS = """
-import importlib, operations.haproxy, facts, pgha, templates
+import importlib, operations.haproxy, facts, chaos, templates
 from agents import monitor
 later = importlib.import_module("operations")
-print(*(m.NAME for m in (later, operations.haproxy, facts, monitor, pgha, templates)))
+print(*(m.NAME for m in (later, operations.haproxy, facts, monitor, chaos, templates)))
 """
 
 
@@ -219,7 +219,7 @@ def test_a_project_keeps_its_modules(project, words):
     project.write("deploy.py", HEAD + IMPORTS + CALL + IMPORTS + APP)
     run = project.start(*words.split())
     assert run.code == (3 if "drift" in words else 0), run.stderr[-2000:]
-    names = "package submodule module namespace pgha templates"
+    names = "package submodule module namespace chaos templates"
     assert {line for line in run.stdout.splitlines() if "submodule" in line} == {names}
 
 

@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 
-from pgha.secrets import store
+from pgha.model.secrets import store
 from tests.pyinfra_pgha.projects import CONFIG_LINE
 from tests.support import command_line, sshd
 from tests.support.clusters import ROOT, SECRETS

@@ -2,8 +2,8 @@
 
 import pytest
 
-from operations.own_steps import CLIENT_SETTINGS, REMINDER
-from pgha.settings import EFFECTS
+from pgha.model.settings import EFFECTS
+from pgha.operations.own_steps import CLIENT_SETTINGS, REMINDER
 from tests.pyinfra_pgha.projects import APP, CALL
 
 pytestmark = pytest.mark.slow

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from pgha.secrets import store
+from pgha.model.secrets import store
 from tests.pyinfra_pgha.projects import APP, CALL, HEAD, assert_refused
 from tests.support.clusters import OTHER_CA, ROOT, SECRETS
 from tests.support.home import Home

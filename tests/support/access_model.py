@@ -5,8 +5,8 @@ from itertools import product
 from random import Random
 from typing import Any
 
-from pgha.cluster import Cluster
-from pgha.settings.access import AccessRule
+from pgha.model.cluster import Cluster
+from pgha.model.settings.access import AccessRule
 from tests.support.clusters import cluster_with
 
 ROLES: dict[str, dict[str, Any]] = {

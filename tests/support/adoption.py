@@ -3,8 +3,8 @@
 import re
 from typing import Any, cast
 
-from pgha.procedures.adopt import DIRECTORY, SCRIPT, OldHost, OldServer
-from pgha.systems.platforms import Platform
+from pgha.model.procedures.adopt import DIRECTORY, SCRIPT, OldHost, OldServer
+from pgha.model.systems.platforms import Platform
 from tests.support.clusters import cluster_with
 
 CLUSTER, PLATFORM = cluster_with(), Platform("debian", "trixie", 18)

@@ -2,9 +2,9 @@
 
 from collections.abc import Callable
 
-from agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
-from pgha.cluster import Cluster
-from pgha.inventory import slot_name
+from pgha.agents.findings.model import ARCHIVE, TAKE_OVER, Unmet
+from pgha.model.cluster import Cluster
+from pgha.model.inventory import slot_name
 from tests.support.outages import DISK, Metrics
 
 Fault = Callable[[Metrics], None]

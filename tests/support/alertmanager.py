@@ -17,7 +17,7 @@ from typing import Any
 
 import yaml
 
-from chaos.target import wait_until
+from pgha.chaos.target import wait_until
 from tests.support.clusters import ROOT
 
 PROGRAM = Path(sys.executable).with_name("prometheus-alertmanager")

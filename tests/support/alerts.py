@@ -6,7 +6,7 @@ from pathlib import Path
 
 import yaml
 
-from operations.monitoring import server
+from pgha.operations.monitoring import server
 from tests.support.clusters import cluster_with
 
 RULES = server.alerts(cluster_with())

@@ -4,7 +4,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from operations.util import files
+from pgha.operations.util import files
 
 SEGMENT, NEXT, HISTORY = "00000002000000000000000A", "00000002000000000000000B", "00000003.history"
 UNREACHABLE = 103  # pgBackRest's exit status if it cannot connect to the repository

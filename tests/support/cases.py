@@ -21,5 +21,5 @@ def read_case(path: Path) -> Any:
 def operation_of(path: Path) -> Callable[..., Any]:
     """Return the operation that a case's folder names, such as `etcd.members.start`."""
     module, _, name = path.parent.name.rpartition(".")
-    operation: Callable[..., Any] = getattr(import_module(f"operations.{module}"), name)
+    operation: Callable[..., Any] = getattr(import_module(f"pgha.operations.{module}"), name)
     return operation

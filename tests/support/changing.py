@@ -7,17 +7,17 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from unittest.mock import ANY
 
-from facts.files import ComponentState, PathState, UnitState
-from facts.host import DataDirectory
-from facts.patroni import Applied
-from facts.ssh import Keys
-from operations import run
-from operations.etcd.members import DROP_IN
-from pgha.deploy.membership import ListedHost
-from pgha.deploy.record import Record
-from pgha.postgres.patroni_config import APPLIED, dynamic_configuration
-from pgha.safety import PatroniMember
-from pgha.systems.sizing import Hardware
+from pgha.facts.files import ComponentState, PathState, UnitState
+from pgha.facts.host import DataDirectory
+from pgha.facts.patroni import Applied
+from pgha.facts.ssh import Keys
+from pgha.model.deploy.membership import ListedHost
+from pgha.model.deploy.record import Record
+from pgha.model.postgres.patroni_config import APPLIED, dynamic_configuration
+from pgha.model.safety import PatroniMember
+from pgha.model.systems.sizing import Hardware
+from pgha.operations import run
+from pgha.operations.etcd.members import DROP_IN
 from tests.support.clusters import ADDRESSES
 from tests.support.simulation import PREFIX, Simulation
 
@@ -47,7 +47,7 @@ class Changing(Simulation):
         return [name for name, groups in self.groups.items() if group in groups]
 
     def lacks(self, host: str, fact: Any) -> bool:
-        module = fact.__module__.removeprefix("facts.")
+        module = fact.__module__.removeprefix("pgha.facts.")
         needed = [group for group, (_, modules) in SERVICES.items() if module in modules]
         if module == "etcd" and not self.etcd:
             return True

@@ -11,13 +11,13 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
-from pgha import sites
-from pgha.cluster import Cluster
-from pgha.hosts import GROUPS
-from pgha.inventory.names import InventoryHost
-from pgha.inventory.validation import build_cluster
-from pgha.secrets import NAMES, Secrets, ca_rotation
-from pgha.tls import new_ca, utc_now
+from pgha.model import sites
+from pgha.model.cluster import Cluster
+from pgha.model.hosts import GROUPS
+from pgha.model.inventory.names import InventoryHost
+from pgha.model.inventory.validation import build_cluster
+from pgha.model.secrets import NAMES, Secrets, ca_rotation
+from pgha.model.tls import new_ca, utc_now
 
 ROOT = Path(__file__).resolve().parents[2]
 DEFAULTS: dict[str, Any] = {

@@ -28,7 +28,7 @@ from jinja2 import TemplateSyntaxError
 from pgha import PROJECT
 
 TIMEOUT = 60
-PROGRAMS = {"pyinfra": "pyinfra_cli.main", "pgha": "pgha_cli.__main__"}
+PROGRAMS = {"pyinfra": "pyinfra_cli.main", "pgha": "pgha.__main__"}
 
 
 def run(
@@ -59,7 +59,7 @@ def _server(program: str) -> subprocess.Popen[str]:
 
 
 def _compile_templates() -> None:
-    files = import_module("operations.util.files")
+    files = import_module("pgha.operations.util.files")
     for name in files._templates().list_templates():
         # The cache on the disk does not know with which brackets a template was compiled.
         if "[[" not in Path(files.TEMPLATES, name).read_text():
@@ -106,10 +106,14 @@ def _run(
 
 
 if __name__ == "__main__":
-    from pgha import tasks
+    from pgha.model import tasks
 
     tasks.has_own_commands = sys.argv[1] == "pgha"
-    for module in ("pyinfra_cli.main", "pgha_cli.commands", "operations.procedures.upgrade.major"):
+    for module in (
+        "pyinfra_cli.main",
+        "pgha.cli.commands",
+        "pgha.operations.procedures.upgrade.major",
+    ):
         import_module(module)
     _compile_templates()
     gc.freeze()  # or each run would copy and search the objects of all imports

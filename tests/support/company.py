@@ -8,7 +8,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from pgha.tls import utc_now
+from pgha.model.tls import utc_now
 
 NAME = "db.example.com"
 PEM = serialization.Encoding.PEM

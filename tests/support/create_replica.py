@@ -5,8 +5,8 @@ import os
 import subprocess
 from pathlib import Path
 
-from agents.common import origin
-from operations.util import files
+from pgha.agents.common import origin
+from pgha.operations.util import files
 
 RUNNING = "7712443352580702735"
 PATRONI = (

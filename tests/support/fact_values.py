@@ -58,33 +58,33 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
-from agents.findings.memory import HostMemory
-from agents.site_guard.lag import Lag
-from agents.site_guard.protocol import Member, Site
-from facts.bucket import Claim
-from facts.files import ComponentState, PathState, UnitState
-from facts.footprint import Account, Origins
-from facts.packages import AptEffects
-from facts.parameters import Start
-from facts.restorable import Restorable
-from facts.services import UnitRun
-from facts.sites import Sites
-from facts.tls import CertificateFiles
-from operations.patroni.members import REPLAYING
-from operations.procedures.restore.plan import RestorePlan
-from operations.procedures.restore.tables import Recovery, TableRestore
-from operations.util.files import Directory, File
-from pgha.cluster import Cluster
-from pgha.databases.server_state import DatabaseState, RoleState, ServerState
-from pgha.deploy.footprint import Footprint
-from pgha.postgres.patroni_config import APPLIED, dynamic_configuration
-from pgha.procedures.restore.pitr import Archive, Backup
-from pgha.procedures.upgrade import trial_report
-from pgha.procedures.upgrade.major import MajorPlan, UpgradeState
-from pgha.safety import EtcdMember, PatroniMember
-from pgha.secrets.scram import verifier
-from pgha.systems.logs import Cause
-from pgha.tls import new_ca, sign, utc_now
+from pgha.agents.findings.memory import HostMemory
+from pgha.agents.site_guard.lag import Lag
+from pgha.agents.site_guard.protocol import Member, Site
+from pgha.facts.bucket import Claim
+from pgha.facts.files import ComponentState, PathState, UnitState
+from pgha.facts.footprint import Account, Origins
+from pgha.facts.packages import AptEffects
+from pgha.facts.parameters import Start
+from pgha.facts.restorable import Restorable
+from pgha.facts.services import UnitRun
+from pgha.facts.sites import Sites
+from pgha.facts.tls import CertificateFiles
+from pgha.model.cluster import Cluster
+from pgha.model.databases.server_state import DatabaseState, RoleState, ServerState
+from pgha.model.deploy.footprint import Footprint
+from pgha.model.postgres.patroni_config import APPLIED, dynamic_configuration
+from pgha.model.procedures.restore.pitr import Archive, Backup
+from pgha.model.procedures.upgrade import trial_report
+from pgha.model.procedures.upgrade.major import MajorPlan, UpgradeState
+from pgha.model.safety import EtcdMember, PatroniMember
+from pgha.model.secrets.scram import verifier
+from pgha.model.systems.logs import Cause
+from pgha.model.tls import new_ca, sign, utc_now
+from pgha.operations.patroni.members import REPLAYING
+from pgha.operations.procedures.restore.plan import RestorePlan
+from pgha.operations.procedures.restore.tables import Recovery, TableRestore
+from pgha.operations.util.files import Directory, File
 from tests.support.clusters import APP_PASSWORD, CA, OTHER_CA, REQUEST
 
 # A running unit started after its files were written. For a stopped one, the fact reports the

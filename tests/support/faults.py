@@ -15,9 +15,9 @@ from pyinfra.api import Host
 from pyinfra.connectors.fake import FakeConnector
 from pyinfra.connectors.util import CommandOutput, OutputLine
 
-from facts.services import UnitRun
-from operations.procedures import drill
-from pgha.systems.logs import Cause, last_cause
+from pgha.facts.services import UnitRun
+from pgha.model.systems.logs import Cause, last_cause
+from pgha.operations.procedures import drill
 from tests.support import simulation
 from tests.support.programs import PROGRAMS, Program
 from tests.support.simulation import PREFIX, Simulation

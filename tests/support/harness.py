@@ -44,24 +44,24 @@ from pyinfra.api.exceptions import ConnectError, PyinfraError
 from pyinfra.context import ctx_host, ctx_inventory, ctx_state
 from pyinfra_testing.util import get_command_string  # type: ignore[import-untyped]
 
-from facts import DOWN
-from facts.as_owner import AS_OWNER
-from facts.files import ComponentState
-from facts.readiness import Tested
-from operations import firewall, pools
-from operations.findings import readiness
-from operations.packages.dnf import IMPORT_KEY
-from operations.procedures import switchover
-from operations.run import absent, print_reports
-from operations.ssh_trust import logins
-from operations.util import files as config_files
-from operations.util.files import Directory, File
-from operations.util.reading import forget
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.procedures.upgrade.minor import HostStep
-from pgha.systems.logs import Cause
-from pgha.systems.platforms import Platform
+from pgha.facts import DOWN
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.files import ComponentState
+from pgha.facts.readiness import Tested
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.upgrade.minor import HostStep
+from pgha.model.systems.logs import Cause
+from pgha.model.systems.platforms import Platform
+from pgha.operations import firewall, pools
+from pgha.operations.findings import readiness
+from pgha.operations.packages.dnf import IMPORT_KEY
+from pgha.operations.procedures import switchover
+from pgha.operations.run import absent, print_reports
+from pgha.operations.ssh_trust import logins
+from pgha.operations.util import files as config_files
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import forget
 from tests.support import fact_values
 from tests.support.clusters import DEFAULTS, SECRETS, STAGES, cluster_with
 from tests.support.sessions import shortened
@@ -249,7 +249,7 @@ def _arguments(
     request = replace(fact_values.TABLE_RESTORE, **given.get("request", {}))
     recovery = replace(request.recovery, **given.get("recovery", {}))
     values["request"] = replace(request, recovery=recovery)
-    is_upgrade = operation.__module__.startswith("operations.procedures.upgrade")
+    is_upgrade = operation.__module__.startswith("pgha.operations.procedures.upgrade")
     if is_upgrade:
         values["plan"] = fact_values.MAJOR_PLAN
         values["step"] = HostStep(case.get("host", "node1"), **given.get("step", {}))
@@ -288,14 +288,16 @@ def _fake_pyinfra(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> 
             patches.callback(context.set, context.get())
             context.set(value)
         patches.enter_context(patch.object(config_files, "read", _recording_wanted_files(here)))
-        patches.enter_context(patch("pgha.secrets.scram.os.urandom", lambda size: b"s" * size))
+        patches.enter_context(
+            patch("pgha.model.secrets.scram.os.urandom", lambda size: b"s" * size)
+        )
         patches.callback(DOWN.clear)
         patches.callback(absent.clear)
         firewall._untried().update(case.get("untried", []))
         logins._untried().update(case.get("untried", []))
         vars(switchover._request()).update(case.get("requested", {}))
         for name, module in list(sys.modules.items()):
-            if name.startswith("operations.") and hasattr(module, "wait_until"):
+            if name.startswith("pgha.operations.") and hasattr(module, "wait_until"):
                 patches.enter_context(patch.object(module, "wait_until", _wait_a_few_times))
         for module in (pools, readiness):
             patches.enter_context(patch.object(module, "within", lambda ready, _: ready()))

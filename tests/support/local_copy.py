@@ -6,11 +6,11 @@ from contextlib import closing, contextmanager
 from typing import Any
 from unittest.mock import Mock, patch
 
-from operations import sessions
-from operations.sessions.copies import migration, server
-from operations.sessions.copies.copy import Database
-from operations.sessions.psql import Tools
-from pgha.diagnosis.migration.report import Report
+from pgha.model.diagnosis.migration.report import Report
+from pgha.operations import sessions
+from pgha.operations.sessions.copies import migration, server
+from pgha.operations.sessions.copies.copy import Database
+from pgha.operations.sessions.psql import Tools
 from tests.support.local_postgres import Server
 
 # As in the sandbox.conf of pgha-restore-test.

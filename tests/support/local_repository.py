@@ -17,11 +17,11 @@ from typing import Any
 import pytest
 from pyinfra.api import FactBase, StringCommand
 
-from operations import checks
-from operations.checks.result import CheckResult
-from operations.pgbackrest import last_backup, repositories
-from operations.util.wait import within
-from pgha.cluster import Node
+from pgha.model.cluster import Node
+from pgha.operations import checks
+from pgha.operations.checks.result import CheckResult
+from pgha.operations.pgbackrest import last_backup, repositories
+from pgha.operations.util.wait import within
 from tests.support import harness, rendered
 from tests.support.clusters import SECRETS, cluster_with
 from tests.support.local_postgres import Server
@@ -35,7 +35,7 @@ NODE = Node(CLUSTER, CLUSTER.host("pgbackrest"), harness.PLATFORMS["debian"], co
 CHECK = "/usr/local/bin/pgha-check"
 # Where the files of a host are that the checks run or read.
 OF_THE_HOST = r"(?=/usr/local/|/var/lib/pgha/|/run/pgha-|/var/spool/|/data/pgbackrest)"
-REAL_FACTS = ("facts.pgbackrest", "facts.restorable")
+REAL_FACTS = ("pgha.facts.pgbackrest", "pgha.facts.restorable")
 
 
 class Scene:

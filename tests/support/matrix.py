@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from pgha.tasks import (
+from pgha.model.tasks import (
     ADOPTION,
     IMPORT,
     NO_PRIMARY,

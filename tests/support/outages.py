@@ -9,9 +9,9 @@ from itertools import groupby
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from agents.findings.model import STAGES, Unmet
-from operations.monitoring import server
-from pgha.cluster import Cluster
+from pgha.agents.findings.model import STAGES, Unmet
+from pgha.model.cluster import Cluster
+from pgha.operations.monitoring import server
 from tests.support.alerts import PROMTOOL
 
 STEP, BEFORE = 15, 300  # seconds between samples, and before the fault

@@ -1,10 +1,10 @@
-"""Expect errors in the form that pgha.errors promises."""
+"""Expect errors in the form that pgha.model.errors promises."""
 
 from typing import Any
 
 import pytest
 
-from pgha.errors import ClusterError
+from pgha.model.errors import ClusterError
 from tests.support.clusters import cluster_with
 
 

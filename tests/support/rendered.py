@@ -5,7 +5,9 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any
 
-from operations import (
+from pgha.model.cluster import ARCHIVE_GET, Node
+from pgha.model.procedures.adopt import SCRIPT as ADOPT_SCRIPT
+from pgha.operations import (
     findings,
     firewall,
     haproxy,
@@ -16,22 +18,20 @@ from operations import (
     system,
     unfreeze,
 )
-from operations.etcd import auth as etcd_auth
-from operations.etcd import members as etcd
-from operations.monitoring import exporters, own_metrics, server
-from operations.packages import updates
-from operations.patroni import early_failover, failover_slots, site
-from operations.patroni import members as patroni
-from operations.pgbackrest import clones, inspection, move, restore_test
-from operations.pgbackrest import hosts as pgbackrest
-from operations.pgbackrest import site as site_backups
-from operations.procedures.adopt import steps
-from operations.procedures.restore import recover
-from operations.procedures.upgrade.major import members as major_members
-from operations.procedures.upgrade.major import trial
-from operations.tls import certificates
-from pgha.cluster import ARCHIVE_GET, Node
-from pgha.procedures.adopt import SCRIPT as ADOPT_SCRIPT
+from pgha.operations.etcd import auth as etcd_auth
+from pgha.operations.etcd import members as etcd
+from pgha.operations.monitoring import exporters, own_metrics, server
+from pgha.operations.packages import updates
+from pgha.operations.patroni import early_failover, failover_slots, site
+from pgha.operations.patroni import members as patroni
+from pgha.operations.pgbackrest import clones, inspection, move, restore_test
+from pgha.operations.pgbackrest import hosts as pgbackrest
+from pgha.operations.pgbackrest import site as site_backups
+from pgha.operations.procedures.adopt import steps
+from pgha.operations.procedures.restore import recover
+from pgha.operations.procedures.upgrade.major import members as major_members
+from pgha.operations.procedures.upgrade.major import trial
+from pgha.operations.tls import certificates
 from tests.support import adoption, harness
 from tests.support.clusters import (
     BUCKET,

@@ -1,6 +1,6 @@
 """Assertions on the results of health checks."""
 
-from operations.checks.result import CheckResult
+from pgha.operations.checks.result import CheckResult
 
 
 def expect(outcome: CheckResult | None, status: str, *evidence: str) -> None:

@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Any
 
-from pgha.databases import changes, parse
-from pgha.databases.privileges import Grant
-from pgha.databases.server_state import DatabaseState, RoleState, ServerState
-from pgha.settings.databases import Objects
+from pgha.model.databases import changes, parse
+from pgha.model.databases.privileges import Grant
+from pgha.model.databases.server_state import DatabaseState, RoleState, ServerState
+from pgha.model.settings.databases import Objects
 
 NOTHING = Objects({}, {})
 PUBLIC = {"public": "pg_database_owner"}

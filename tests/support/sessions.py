@@ -1,6 +1,6 @@
 """The options of sessions, which would make up most of each command in a test case."""
 
-from pgha.postgres import session
+from pgha.model.postgres import session
 
 
 def shortened(command: str) -> str:

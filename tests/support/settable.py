@@ -8,8 +8,8 @@ from pathlib import Path
 
 from psycopg import pq
 
-from pgha.postgres.session import dbname
-from pgha.sql import literal, name_of
+from pgha.model.postgres.session import dbname
+from pgha.model.sql import literal, name_of
 
 Sql = Callable[[str], str]
 """Runs a script of psql as the superuser in the database postgres, and returns its output."""

@@ -19,37 +19,37 @@ from pyinfra.api import Host
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.connectors.fake import FakeConnector
 
-from agents.findings.model import ARCHIVE, RETURN, TAKE_OVER, Unmet
-from agents.site_guard import protocol
-from agents.site_guard.lag import Lag
-from facts import readiness
-from facts.additions import Additions
-from facts.bucket import Claim
-from facts.environment import HostEnvironment
-from facts.files import ComponentState, UnitState
-from facts.foreign import ForeignSoftware
-from facts.gate import Gate
-from facts.host import DataDirectory, HostIdentity
-from facts.host_needs import Lack
-from facts.sites import Sites
-from operations import checks, run, sessions
-from operations.checks import reads
-from operations.procedures import drill
-from operations.sessions import accidents, put_back
-from operations.sessions.copies import look, migration, tool
-from operations.sessions.importing import actions
-from operations.util import other_site, reading
-from pgha.cluster import Cluster
-from pgha.deploy import record
-from pgha.deploy.membership import ListedHost
-from pgha.deploy.record import Record
-from pgha.diagnosis.migration.report import Report
-from pgha.procedures.states import Work
-from pgha.procedures.upgrade import trial_report
-from pgha.procedures.upgrade.major import MajorPlan, UpgradeState
-from pgha.procedures.upgrade.minor import Update
-from pgha.safety import EtcdMember, PatroniMember
-from pgha_cli.commands import looking, moving_in
+from pgha.agents.findings.model import ARCHIVE, RETURN, TAKE_OVER, Unmet
+from pgha.agents.site_guard import protocol
+from pgha.agents.site_guard.lag import Lag
+from pgha.cli.commands import looking, moving_in
+from pgha.facts import readiness
+from pgha.facts.additions import Additions
+from pgha.facts.bucket import Claim
+from pgha.facts.environment import HostEnvironment
+from pgha.facts.files import ComponentState, UnitState
+from pgha.facts.foreign import ForeignSoftware
+from pgha.facts.gate import Gate
+from pgha.facts.host import DataDirectory, HostIdentity
+from pgha.facts.host_needs import Lack
+from pgha.facts.sites import Sites
+from pgha.model.cluster import Cluster
+from pgha.model.deploy import record
+from pgha.model.deploy.membership import ListedHost
+from pgha.model.deploy.record import Record
+from pgha.model.diagnosis.migration.report import Report
+from pgha.model.procedures.states import Work
+from pgha.model.procedures.upgrade import trial_report
+from pgha.model.procedures.upgrade.major import MajorPlan, UpgradeState
+from pgha.model.procedures.upgrade.minor import Update
+from pgha.model.safety import EtcdMember, PatroniMember
+from pgha.operations import checks, run, sessions
+from pgha.operations.checks import reads
+from pgha.operations.procedures import drill
+from pgha.operations.sessions import accidents, put_back
+from pgha.operations.sessions.copies import look, migration, tool
+from pgha.operations.sessions.importing import actions
+from pgha.operations.util import other_site, reading
 from tests.support import adoption, fact_values
 from tests.support.clusters import ADDRESSES
 

@@ -1,6 +1,6 @@
 """Two sites: their settings, and what their members report."""
 
-from agents.site_guard.protocol import KEY, STANDBY, Member, Site
+from pgha.agents.site_guard.protocol import KEY, STANDBY, Member, Site
 from tests.support.clusters import OTHER_CA, SECRETS, cluster_with
 
 NOW, SOURCE = 1_000_000, {"host": "a,b,c"}

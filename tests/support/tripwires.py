@@ -3,7 +3,7 @@
 import shlex
 from pathlib import Path
 
-from pgha.sql import name_of
+from pgha.model.sql import name_of
 
 OBJECTS = Path(__file__).with_suffix(".sql").read_text()
 FILE = "/var/run/postgresql/tripwires"  # where they note their places
@@ -22,7 +22,7 @@ HOSTILE = {
 _ODD = f"--database {shlex.quote(DATABASE)}"
 _ACCIDENT = "$(pgha accidents orders | tail -n 1 | grep -oE -e '--before [^ ]+')"
 _RESTORE = "$(pgha restore --undo 2>&1 | grep -oE '[0-9]{8}T[0-9]{6}Z')"  # its hint has the name
-# What tests/e2e/test_tripwires.py runs, in this order: a task of pgha/tasks.py, and its command.
+# What tests/e2e/test_tripwires.py runs, in this order: a task, and its command.
 STEPS = [
     ("deploy", "pgha deploy -y"),
     ("status", "pgha status"),

@@ -31,7 +31,7 @@ def search(home: Path, catalog: str, after: str, last: str) -> Any:
         "segments": sorted(file.name for file in wal.iterdir() if after < file.name <= last),
     }  # fmt: skip
     output = subprocess.check_output(
-        [sys.executable, "-m", "agents.accidents"], input=json.dumps(request), text=True,
+        [sys.executable, "-m", "pgha.agents.accidents"], input=json.dumps(request), text=True,
         cwd=home, env={"PYTHONPATH": str(ROOT)},
     )  # fmt: skip
     return json.loads(output.splitlines()[-1])

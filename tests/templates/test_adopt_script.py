@@ -2,8 +2,8 @@
 
 import pytest
 
-from facts.as_owner import AS_OWNER
-from pgha.procedures.adopt import SCRIPT
+from pgha.facts.as_owner import AS_OWNER
+from pgha.model.procedures.adopt import SCRIPT
 from tests.support.rendered import text_of
 from tests.support.stubs import Host
 

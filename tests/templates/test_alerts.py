@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from operations.monitoring import server
-from pgha import dashboards
+from pgha.model import dashboards
+from pgha.operations.monitoring import server
 from tests.support.alerts import ALERTS, PROMTOOL, RULES, run
 from tests.support.clusters import cluster_with
 

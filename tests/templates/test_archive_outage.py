@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 RESERVE, STATUS = "pg_wal/pgsql_tmp.pgha-reserve", f"pg_wal/archive_status/{1:024}"
 PROGRAMS = {

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 # Logs the repository's number and its arguments. Fails if these match a pattern in `refused`, and
 # fails once for a repository with a file `locked-<number>`, as if another host held its lock.

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 from tests.support.clusters import cluster_with
 
 INFO = "#!/bin/sh\ncase $* in *info) cat info 2>/dev/null; exit ;; esac\n"

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 from tests.support.clusters import cluster_with
 
 LABEL = "20250105-010000F_20250106-010000D"

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from agents.common import origin
+from pgha.agents.common import origin
 from tests.support.archive_get import HISTORY, SEGMENT, UNREACHABLE, Archive
 from tests.support.create_replica import RUNNING, Member
 

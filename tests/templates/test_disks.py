@@ -2,7 +2,7 @@
 
 import subprocess
 
-from operations.util import files
+from pgha.operations.util import files
 
 DF = r"""Filesystem 1024-blocks Used Available Capacity Mounted on
 /dev/vdb 1100 750 250 75% /data

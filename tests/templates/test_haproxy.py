@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from operations import haproxy, pgbouncer
+from pgha.operations import haproxy, pgbouncer
 from tests.support import harness
 from tests.support.rendered import BARE, HAPROXY_CFG, sections
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 from tests.support.clusters import cluster_with
 
 GIB = 1024 * 1024  # in df's unit

@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from agents.common.wal import segment_name
-from pgha.cluster import MARK_RECEIVED
-from pgha.postgres.patroni_config import dynamic_configuration
+from pgha.agents.common.wal import segment_name
+from pgha.model.cluster import MARK_RECEIVED
+from pgha.model.postgres.patroni_config import dynamic_configuration
 from tests.support.clusters import cluster_with
 from tests.support.rendered import text_of
 from tests.support.stubs import Host

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 MAIN = "repo1-path=/data/backups\nrepo1-cipher-pass=one\nrepo1-retention-full=7\n"
 OFFSITE = "repo2-type=s3\nrepo2-s3-bucket=b\nrepo2-s3-key=k\nrepo2-retention-full=60\n"

@@ -13,9 +13,9 @@ from typing import Any, NamedTuple
 import pytest
 import yaml
 
-from operations.monitoring import server
-from pgha import alert_rules
-from pgha.cluster import Cluster
+from pgha.model import alert_rules
+from pgha.model.cluster import Cluster
+from pgha.operations.monitoring import server
 from tests.e2e.support import sampling
 from tests.support import alertmanager, outages
 from tests.support.alert_faults import (

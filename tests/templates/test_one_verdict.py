@@ -9,11 +9,11 @@ from random import Random
 import pytest
 import yaml
 
-from agents.findings import model, readiness
-from operations.monitoring import server
-from pgha.diagnosis import readiness_queries
-from pgha.diagnosis.readiness import NOT_RUN, verdict
-from pgha.safety import PatroniMember
+from pgha.agents.findings import model, readiness
+from pgha.model.diagnosis import readiness_queries
+from pgha.model.diagnosis.readiness import NOT_RUN, verdict
+from pgha.model.safety import PatroniMember
+from pgha.operations.monitoring import server
 from tests.support.alerts import ALERTS, PROMTOOL
 from tests.support.clusters import cluster_with
 

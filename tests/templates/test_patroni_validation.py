@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from operations.patroni.members import VALIDATE, VALIDATE_EXCEPT_QUORUM
+from pgha.operations.patroni.members import VALIDATE, VALIDATE_EXCEPT_QUORUM
 from tests.support.rendered import text_of
 
 QUORUM = "bootstrap.dcs.synchronous_mode quorum is not a boolean"

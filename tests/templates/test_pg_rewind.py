@@ -6,10 +6,10 @@ import subprocess
 
 import pytest
 
-from agents.common import origin
-from agents.early_failover.postgres import Postgres
-from operations.util import files
-from pgha.diagnosis.why.events import parse
+from pgha.agents.common import origin
+from pgha.agents.early_failover.postgres import Postgres
+from pgha.model.diagnosis.why.events import parse
+from pgha.operations.util import files
 from tests.support.local_postgres import Server, needs_postgres, running_server
 
 pytestmark = needs_postgres

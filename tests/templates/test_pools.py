@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from pgha.postgres import pools
+from pgha.model.postgres import pools
 from tests.support.clusters import cluster_with
 from tests.support.rendered import TWO_PROXIES, pgbouncer_ini, text_of
 from tests.support.stubs import Host

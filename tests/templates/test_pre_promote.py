@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 
 def run(gate, guard, timelines, *arguments):

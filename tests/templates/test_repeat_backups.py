@@ -2,7 +2,7 @@
 
 import pytest
 
-from operations.pgbackrest.repositories import REPEAT
+from pgha.operations.pgbackrest.repositories import REPEAT
 from tests.support.rendered import text_of
 from tests.support.stubs import Host
 

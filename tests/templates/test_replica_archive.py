@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from pgha.cluster import ARCHIVE_PUSH
+from pgha.model.cluster import ARCHIVE_PUSH
 from tests.support.rendered import text_of
 from tests.support.stubs import Host
 

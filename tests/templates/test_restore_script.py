@@ -13,10 +13,10 @@ from typing import Any
 
 import pytest
 
-from operations.util import files
-from pgha.postgres.session import dbname
-from pgha.procedures.restore.targets import Target
-from pgha.sql import name_of
+from pgha.model.postgres.session import dbname
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.sql import name_of
+from pgha.operations.util import files
 from tests.support import tripwires
 from tests.support.local_postgres import BINARIES, needs_postgres
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 from tests.support.clusters import cluster_with
 from tests.support.rendered import text_of
 

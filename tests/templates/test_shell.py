@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from facts.as_owner import AS_OWNER
+from pgha.facts.as_owner import AS_OWNER
 from tests.support import harness
 from tests.support.cases import CASES, operation_of, read_case
 from tests.support.clusters import ROOT

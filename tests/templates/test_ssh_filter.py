@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 # The calls that pgBackRest 2.60 sends.
 COMMON = (

@@ -18,18 +18,18 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
-from operations import firewall, haproxy, pgbouncer
-from operations.etcd import auth as etcd_auth
-from operations.etcd import members as etcd
-from operations.monitoring import server
-from operations.patroni import members as patroni
-from operations.pgbackrest import hosts as pgbackrest
-from operations.pgbackrest import repositories, restore_test
-from operations.pgbackrest import site as site_backups
-from operations.util import files
-from pgha.postgres.access import pg_hba, pg_ident
-from pgha.postgres.patroni_config import dynamic_configuration
-from pgha.secrets import scram
+from pgha.model.postgres.access import pg_hba, pg_ident
+from pgha.model.postgres.patroni_config import dynamic_configuration
+from pgha.model.secrets import scram
+from pgha.operations import firewall, haproxy, pgbouncer
+from pgha.operations.etcd import auth as etcd_auth
+from pgha.operations.etcd import members as etcd
+from pgha.operations.monitoring import server
+from pgha.operations.patroni import members as patroni
+from pgha.operations.pgbackrest import hosts as pgbackrest
+from pgha.operations.pgbackrest import repositories, restore_test
+from pgha.operations.pgbackrest import site as site_backups
+from pgha.operations.util import files
 from tests.support import harness
 from tests.support.clusters import (
     CA,
@@ -91,7 +91,7 @@ def test_every_template_is_used_and_rendered() -> None:
     assert used | included == {
         str(path.relative_to(files.TEMPLATES))
         for path in files.TEMPLATES.rglob("*.j2")
-        if path.parent.name != "cluster"  # for the user: see tests/pgha_cli/test_pgha.py
+        if path.parent.name != "cluster"  # for the user: see tests/cli/test_pgha.py
     }
 
 
@@ -170,7 +170,15 @@ def test_only_the_owner_can_read_files_with_secrets() -> None:
 def sources() -> list[Path]:
     """Return all templates, and all modules except for tests."""
     paths = [*ROOT.glob("*.py"), *files.TEMPLATES.rglob("*.j2")]
-    for folder in ("operations", "facts", "pgha", "day2", "chaos", "inventories", "group_data"):
+    for folder in (
+        "operations",
+        "pgha/facts",
+        "pgha/model",
+        "pgha/chaos",
+        "day2",
+        "inventories",
+        "group_data",
+    ):
         paths += (ROOT / folder).rglob("*.py")
     assert len(paths) > 60
     return paths

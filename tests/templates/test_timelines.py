@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 
 @pytest.fixture

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from chaos.target import wait_until
-from operations import unfreeze
+from pgha.chaos.target import wait_until
+from pgha.operations import unfreeze
 from tests.defects.inputs import EMPTY, MALFORMED, MISSING, OF_UNFREEZE, SLOW, defects_of
 from tests.support.rendered import text_of
 from tests.support.stubs import Host

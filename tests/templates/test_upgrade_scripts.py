@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from operations.procedures.upgrade.major.scripts import BUNDLE, LOG, PG_UPGRADE
-from pgha.procedures.upgrade.major import WORK
+from pgha.model.procedures.upgrade.major import WORK
+from pgha.operations.procedures.upgrade.major.scripts import BUNDLE, LOG, PG_UPGRADE
 from tests.support.rendered import text_of, written
 from tests.support.stubs import Host
 

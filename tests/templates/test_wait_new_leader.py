@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 # Prints the next line of `leaders` for each query, and then repeats the last line.
 ETCDCTL = """#!/bin/sh

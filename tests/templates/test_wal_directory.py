@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from operations.util import files
+from pgha.operations.util import files
 
 
 @pytest.fixture

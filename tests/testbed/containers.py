@@ -34,7 +34,7 @@ RUN_FLAGS = (
     *("--security-opt", "label=disable"),
     *("--cgroupns", "private", "--tmpfs", "/run", "--tmpfs", "/run/lock"),
     *("--stop-signal", "SIGRTMIN+3", "--shm-size", "256m"),
-    # Loop devices, for chaos/disks.py.
+    # Loop devices, for pgha/chaos/disks.py.
     *("--device-cgroup-rule", "b 7:* rwm", "--device-cgroup-rule", "c 10:237 rwm"),
     # A reboot ends the container's first process with a signal, and Docker starts it again.
     *("--cap-add", "SYS_BOOT", "--restart", "on-failure"),

@@ -17,18 +17,18 @@ from typing import IO, cast
 
 import yaml
 
-from chaos import disks, trial
-from chaos.fault import Fault
-from chaos.load import LoadPlan
-from chaos.observations import ReplicaCheck
-from chaos.target import PowerAction, Target, TargetError, wait_until
-from chaos.trial import Trial
-from pgha.cluster import Cluster
-from pgha.inventory.names import InventoryHost
-from pgha.inventory.validation import build_cluster
-from pgha.systems import platforms
-from pgha.systems.platforms import Platform
-from pgha.tls import PATRONI_CURL
+from pgha.chaos import disks, trial
+from pgha.chaos.fault import Fault
+from pgha.chaos.load import LoadPlan
+from pgha.chaos.observations import ReplicaCheck
+from pgha.chaos.target import PowerAction, Target, TargetError, wait_until
+from pgha.chaos.trial import Trial
+from pgha.model.cluster import Cluster
+from pgha.model.inventory.names import InventoryHost
+from pgha.model.inventory.validation import build_cluster
+from pgha.model.systems import platforms
+from pgha.model.systems.platforms import Platform
+from pgha.model.tls import PATRONI_CURL
 from tests.testbed.containers import inside
 from tests.testbed.hosts import STATE, SUBNETS, hosts, secrets_file, virtual_ip
 from tests.testbed.system import system_of
@@ -68,6 +68,13 @@ def product() -> Path:
     """Return the folder of the version under test: this one, or the commit in PGHA_RELEASE."""
     commit = os.environ.get("PGHA_RELEASE")
     return release(commit) if commit else ROOT
+
+
+def program() -> str:
+    """Return the command `pgha` of that folder, for a shell."""
+    before_one_package = product() / "pgha_cli" / "__main__.py"
+    start = [str(before_one_package)] if before_one_package.exists() else ["-m", "pgha"]
+    return shlex.join([sys.executable, *start])
 
 
 def release(commit: str) -> Path:

@@ -6,7 +6,7 @@ import sys
 import time
 from collections.abc import Sequence
 
-from pgha.metrics import PROMETHEUS_PORT
+from pgha.model.metrics import PROMETHEUS_PORT
 from tests.testbed import control
 from tests.testbed.control import INVENTORY, ROOT
 from tests.testbed.hosts import hosts, secrets_file, selected
@@ -24,7 +24,7 @@ def main(arguments: Sequence[str]) -> int:
     except ValueError as error:
         print(f"error: {error}\n    HINT: Unset it to use the default.", file=sys.stderr)
         return 1
-    pgha = [sys.executable, "pgha_cli", "--cluster", INVENTORY]
+    pgha = [sys.executable, "-m", "pgha", "--cluster", INVENTORY]
     steps = {
         "Start the containers": [sys.executable, "-m", "tests.testbed", "up", *arguments],
         "Deploy the cluster": [*pgha, "deploy", "--yes"],

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 from platform import freedesktop_os_release
 
-from pgha.systems.platforms import Platform
+from pgha.model.systems.platforms import Platform
 from tests.testbed.engine import TestbedError, apt_install, can_install, docker, run_visibly, say
 from tests.testbed.hosts import STATE
 from tests.testbed.system import LOCAL_PACKAGES, System

@@ -13,7 +13,7 @@ from tests.testbed.hosts import STATE, Host
 from tests.testbed.system import System
 
 LABEL = "pgha.packages"
-SOURCES = ("operations/packages/*.py", "pgha/systems/platforms.py")
+SOURCES = ("operations/packages/*.py", "pgha/model/systems/platforms.py")
 # entrypoint.sh gives each host an identity of its own.
 FORGET = """apt-get clean; : >/etc/machine-id
 rm -rf /etc/ssh/ssh_host_* /var/lib/dbus/machine-id /var/log/journal/* /home/deploy/.ssh"""

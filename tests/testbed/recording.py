@@ -14,8 +14,8 @@ from html import escape
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from chaos import clients, invariants
-from chaos.target import wait_until
+from pgha.chaos import clients, invariants
+from pgha.chaos.target import wait_until
 from tests.testbed import control
 from tests.testbed.engine import docker
 from tests.testbed.hosts import selected
@@ -66,7 +66,7 @@ def failover(testbed: str) -> Iterator[str]:
 def status() -> Iterator[str]:
     """Return the command `pgha status`, and its table of members."""
     output = subprocess.run(
-        [sys.executable, "pgha_cli", "--cluster", control.INVENTORY, "status"],
+        [sys.executable, "-m", "pgha", "--cluster", control.INVENTORY, "status"],
         cwd=control.ROOT, capture_output=True, text=True,
     ).stdout  # fmt: skip
     yield "$ pgha status"

@@ -10,8 +10,8 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
-from chaos import clients
-from pgha.metrics import PROMETHEUS_PORT
+from pgha.chaos import clients
+from pgha.model.metrics import PROMETHEUS_PORT
 from tests.testbed import control
 from tests.testbed.engine import docker
 from tests.testbed.hosts import hosts, selected

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from pgha.inventory.validation import build_cluster
+from pgha.model.inventory.validation import build_cluster
 from tests.support.clusters import DEFAULTS, ROOT, five_hosts
 from tests.testbed import engine, system
 from tests.testbed.system import DEBIAN_MIRROR, System

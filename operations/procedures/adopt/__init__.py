@@ -2,7 +2,9 @@
 
 from pyinfra import host
 
-from operations import (
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.operations import (
     etcd,
     firewall,
     haproxy,
@@ -14,14 +16,12 @@ from operations import (
     run,
     ssh_trust,
 )
-from operations.patroni import members, parameters
-from operations.pgbackrest import place
-from operations.procedures.adopt import steps, trial
-from operations.procedures.adopt.steps import Adoption
-from operations.secrets import save_secrets
-from operations.tls import certificates, company
-from pgha.cluster import Node
-from pgha.secrets import Secrets
+from pgha.operations.patroni import members, parameters
+from pgha.operations.pgbackrest import place
+from pgha.operations.procedures.adopt import steps, trial
+from pgha.operations.procedures.adopt.steps import Adoption
+from pgha.operations.secrets import save_secrets
+from pgha.operations.tls import certificates, company
 
 
 def prepare(node: Node, secrets: Secrets, part: Adoption) -> None:

@@ -1,11 +1,22 @@
 """Refuse an unsafe adoption or undo before it changes any host, and print what it will change."""
 
-from facts.foreign import Foreign
-from facts.old_host import HostBeforeAdoption
-from facts.patroni import PatroniStatus
-from operations import packages, preflight, run
-from operations.postgresql import unlogged
-from operations.preflight import (
+from pgha.facts.foreign import Foreign
+from pgha.facts.old_host import HostBeforeAdoption
+from pgha.facts.patroni import PatroniStatus
+from pgha.model import safety
+from pgha.model.cluster import Cluster, Node
+from pgha.model.deploy import record
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.adopt import OldHost, refusals
+from pgha.model.procedures.adopt.difference import difference
+from pgha.model.secrets import Secrets
+from pgha.model.systems import versions
+from pgha.model.tasks import command
+from pgha.model.text import bullets
+from pgha.model.tls import CA_FILE
+from pgha.operations import packages, preflight, run
+from pgha.operations.postgresql import unlogged
+from pgha.operations.preflight import (
     announcement,
     bucket,
     changes,
@@ -14,25 +25,14 @@ from operations.preflight import (
     other_software,
     secrets_id,
 )
-from operations.preflight.confirm import require_confirmation
-from operations.procedures.adopt import trial
-from operations.procedures.adopt.steps import Adoption, replaced_files
-from operations.secrets import secrets_are_new, secrets_to_deploy
-from operations.util import files
-from operations.util.errors import readable, report_errors
-from operations.util.reading import read, read_together
-from operations.util.run_state import once, per_run
-from pgha import safety
-from pgha.cluster import Cluster, Node
-from pgha.deploy import record
-from pgha.errors import ClusterError
-from pgha.procedures.adopt import OldHost, refusals
-from pgha.procedures.adopt.difference import difference
-from pgha.secrets import Secrets
-from pgha.systems import versions
-from pgha.tasks import command
-from pgha.text import bullets
-from pgha.tls import CA_FILE
+from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures.adopt import trial
+from pgha.operations.procedures.adopt.steps import Adoption, replaced_files
+from pgha.operations.secrets import secrets_are_new, secrets_to_deploy
+from pgha.operations.util import files
+from pgha.operations.util.errors import readable, report_errors
+from pgha.operations.util.reading import read, read_together
+from pgha.operations.util.run_state import once, per_run
 
 _checked = per_run(set[str])
 """The hosts that have passed `check`."""

@@ -11,24 +11,24 @@ from dataclasses import dataclass
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.old_host import PatroniVersion
-from facts.pgbackrest import PgbackrestInfo
-from operations import Commands, haproxy, keepalived, operation, packages, pgbouncer, run
-from operations.firewall import firewalld, nftables
-from operations.patroni import members
-from operations.pgbackrest import hosts, repositories
-from operations.util import files, units
-from operations.util.files import Directory, File
-from operations.util.reading import read
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.procedures.adopt import DIRECTORY, NOT_ADOPTED, SCRIPT, OldHost
-from pgha.procedures.adopt.difference import replaced_units
-from pgha.secrets import Secrets
-from pgha.sql import literal
-from pgha.systems.versions import numbers
-from pgha.tasks import command
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.old_host import PatroniVersion
+from pgha.facts.pgbackrest import PgbackrestInfo
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.adopt import DIRECTORY, NOT_ADOPTED, SCRIPT, OldHost
+from pgha.model.procedures.adopt.difference import replaced_units
+from pgha.model.secrets import Secrets
+from pgha.model.sql import literal
+from pgha.model.systems.versions import numbers
+from pgha.model.tasks import command
+from pgha.operations import Commands, haproxy, keepalived, operation, packages, pgbouncer, run
+from pgha.operations.firewall import firewalld, nftables
+from pgha.operations.patroni import members
+from pgha.operations.pgbackrest import hosts, repositories
+from pgha.operations.util import files, units
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read
 
 PROXY_FILES = {
     "haproxy": haproxy.CONFIG, "pgbouncer": pgbouncer.CONFIG, "keepalived": keepalived.CONFIG

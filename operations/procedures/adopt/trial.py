@@ -5,11 +5,11 @@ A failure here needs no undo, and the next run begins again with all checks.
 
 from pyinfra import host, state
 
-from operations import Commands, operation, packages, run, ssh_trust, system
-from operations.packages import apt, dnf, footprint, side_effects
-from operations.patroni import parameters
-from pgha.cluster import Node
-from pgha.postgres import patroni_config
+from pgha.model.cluster import Node
+from pgha.model.postgres import patroni_config
+from pgha.operations import Commands, operation, packages, run, ssh_trust, system
+from pgha.operations.packages import apt, dnf, footprint, side_effects
+from pgha.operations.patroni import parameters
 
 # Their installation could replace the files of an old service, or start one.
 SERVICES = ("patroni", "etcd", "haproxy", "keepalived", "pgbouncer")

@@ -3,17 +3,17 @@
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.bucket import Claim
-from operations import Commands, operation, run
-from operations.pgbackrest import claim, hosts, place, repositories
-from operations.procedures.leaving import traces
-from operations.procedures.leaving.services import remove_command, rmdir_command
-from operations.procedures.restore.plan import stamp
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.settings.repositories import Posix
-from pgha.tasks import option
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.bucket import Claim
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.settings.repositories import Posix
+from pgha.model.tasks import option
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest import claim, hosts, place, repositories
+from pgha.operations.procedures.leaving import traces
+from pgha.operations.procedures.leaving.services import remove_command, rmdir_command
+from pgha.operations.procedures.restore.plan import stamp
 
 # Runs in a repository, with the stanza and the new directory as arguments.
 MOVE = (

@@ -5,19 +5,19 @@ from dataclasses import replace
 from pyinfra import inventory
 from pyinfra.api import Host as Connection
 
-from facts.membership import ConfiguredHosts
-from operations import run
-from operations.internals import runs
-from operations.preflight import membership
-from operations.util.errors import report_errors
-from operations.util.reading import read_if_up
-from operations.util.run_state import per_run
-from pgha.deploy.membership import ListedHost
-from pgha.errors import ClusterError
-from pgha.hosts import GROUPS, Host
-from pgha.inventory import build_host, removal
-from pgha.inventory.names import InventoryHost
-from pgha.tasks import command
+from pgha.facts.membership import ConfiguredHosts
+from pgha.model.deploy.membership import ListedHost
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import GROUPS, Host
+from pgha.model.inventory import build_host, removal
+from pgha.model.inventory.names import InventoryHost
+from pgha.model.tasks import command
+from pgha.operations import run
+from pgha.operations.internals import runs
+from pgha.operations.preflight import membership
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.run_state import per_run
 
 leaving = per_run(list[Host])
 """The hosts that the option `leaving` names, with all groups that they have had."""

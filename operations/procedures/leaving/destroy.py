@@ -3,20 +3,20 @@
 from pyinfra import host, inventory, state
 from pyinfra.api import StringCommand
 
-from facts.lock import FILE as LOCK
-from operations import Commands, operation, preflight, run
-from operations.pgbackrest import claim, last_backup, place, repositories
-from operations.preflight import secrets_id
-from operations.preflight.confirm import require_confirmation
-from operations.procedures.leaving import backups, services, software, traces, uninstall
-from operations.procedures.leaving.traces import PARTS
-from operations.secrets import secrets_source
-from operations.util.errors import report_errors
-from operations.util.run_state import once, per_run
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.tasks import command
-from pgha.text import listed
+from pgha.facts.lock import FILE as LOCK
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.tasks import command
+from pgha.model.text import listed
+from pgha.operations import Commands, operation, preflight, run
+from pgha.operations.pgbackrest import claim, last_backup, place, repositories
+from pgha.operations.preflight import secrets_id
+from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures.leaving import backups, services, software, traces, uninstall
+from pgha.operations.procedures.leaving.traces import PARTS
+from pgha.operations.secrets import secrets_source
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.run_state import once, per_run
 
 _data = per_run(dict[str, list[str]])
 """By name, the hosts on which a deploy has left anything, with their data directories."""

@@ -5,20 +5,20 @@ import json
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.membership import PhysicalSlots
-from operations import Commands, operation
-from operations.etcd.auth import etcdctl
-from operations.patroni.dynamic_config import patronictl
-from operations.patroni.members import LOOK_HINT
-from operations.procedures.leaving import planning
-from operations.procedures.leaving.planning import Plan
-from operations.util.reading import read
-from operations.util.screen import say
-from operations.util.wait import retry, wait_until
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.inventory import removal, slot_name
-from pgha.postgres.patroni_config import dynamic_configuration
+from pgha.facts.membership import PhysicalSlots
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.inventory import removal, slot_name
+from pgha.model.postgres.patroni_config import dynamic_configuration
+from pgha.operations import Commands, operation
+from pgha.operations.etcd.auth import etcdctl
+from pgha.operations.patroni.dynamic_config import patronictl
+from pgha.operations.patroni.members import LOOK_HINT
+from pgha.operations.procedures.leaving import planning
+from pgha.operations.procedures.leaving.planning import Plan
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
+from pgha.operations.util.wait import retry, wait_until
 
 SLOTS_TTL = "member_slots_ttl"
 # etcd refuses a change until its members have been connected for five seconds.

@@ -2,21 +2,21 @@
 
 from dataclasses import dataclass, replace
 
-from facts.membership import ConfiguredHosts
-from facts.patroni import PatroniStatus, PatroniViews
-from operations import run
-from operations.preflight import membership
-from operations.procedures.leaving import connections
-from operations.procedures.leaving.traces import PARTS
-from operations.util.reading import read
-from operations.util.run_state import once
-from pgha.cluster import Cluster, Node
-from pgha.deploy.membership import ListedHost, is_described
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.inventory import removal
-from pgha.safety import EtcdMember, PatroniMember
-from pgha.tasks import command
+from pgha.facts.membership import ConfiguredHosts
+from pgha.facts.patroni import PatroniStatus, PatroniViews
+from pgha.model.cluster import Cluster, Node
+from pgha.model.deploy.membership import ListedHost, is_described
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.inventory import removal
+from pgha.model.safety import EtcdMember, PatroniMember
+from pgha.model.tasks import command
+from pgha.operations import run
+from pgha.operations.preflight import membership
+from pgha.operations.procedures.leaving import connections
+from pgha.operations.procedures.leaving.traces import PARTS
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
 
 
 @dataclass(frozen=True)

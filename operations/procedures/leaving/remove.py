@@ -5,23 +5,23 @@ from pathlib import Path
 from pyinfra import host, inventory, state
 from pyinfra.api import FunctionCommand, StringCommand
 
-from facts.membership import LEAVING
-from operations import Commands, operation, own_steps, packages, preflight, run
-from operations.postgresql import unlogged
-from operations.preflight import secrets_id
-from operations.procedures import switchover
-from operations.procedures.leaving import connections, members, planning, services, uninstall
-from operations.procedures.leaving.planning import Departure, Plan
-from operations.secrets import require_secrets
-from operations.util import files
-from operations.util.errors import report_errors
-from operations.util.files import File
-from operations.util.run_state import per_run
-from operations.util.screen import confirm
-from pgha.cluster import Node
-from pgha.inventory import editing
-from pgha.secrets import Secrets
-from pgha.text import listed
+from pgha.facts.membership import LEAVING
+from pgha.model.cluster import Node
+from pgha.model.inventory import editing
+from pgha.model.secrets import Secrets
+from pgha.model.text import listed
+from pgha.operations import Commands, operation, own_steps, packages, preflight, run
+from pgha.operations.postgresql import unlogged
+from pgha.operations.preflight import secrets_id
+from pgha.operations.procedures import switchover
+from pgha.operations.procedures.leaving import connections, members, planning, services, uninstall
+from pgha.operations.procedures.leaving.planning import Departure, Plan
+from pgha.operations.secrets import require_secrets
+from pgha.operations.util import files
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.files import File
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import confirm
 
 STOP_FIRST = ("haproxy", "pgbackrest", "postgres")
 _data = per_run(dict[str, list[str]])

@@ -5,23 +5,23 @@ from collections.abc import Collection, Sequence
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.host import DataDirectory
-from operations import Commands, operation, system
-from operations.monitoring.exporters import drop_in
-from operations.monitoring.server import ALERTMANAGER_CONFIG
-from operations.patroni import wal_directory
-from operations.patroni.members import UNIT as PATRONI
-from operations.patroni.members import stop_command
-from operations.pgbackrest import clones
-from operations.procedures.leaving import traces
-from operations.procedures.leaving.traces import PARTS
-from operations.procedures.restore.tables import LOAD_UNIT
-from operations.procedures.restore.tables import UNIT as DUMP_UNIT
-from operations.util import files
-from operations.util.errors import readable
-from operations.util.reading import read
-from pgha.cluster import Node
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.host import DataDirectory
+from pgha.model.cluster import Node
+from pgha.operations import Commands, operation, system
+from pgha.operations.monitoring.exporters import drop_in
+from pgha.operations.monitoring.server import ALERTMANAGER_CONFIG
+from pgha.operations.patroni import wal_directory
+from pgha.operations.patroni.members import UNIT as PATRONI
+from pgha.operations.patroni.members import stop_command
+from pgha.operations.pgbackrest import clones
+from pgha.operations.procedures.leaving import traces
+from pgha.operations.procedures.leaving.traces import PARTS
+from pgha.operations.procedures.restore.tables import LOAD_UNIT
+from pgha.operations.procedures.restore.tables import UNIT as DUMP_UNIT
+from pgha.operations.util import files
+from pgha.operations.util.errors import readable
+from pgha.operations.util.reading import read
 
 # Empties a directory, which may be a mount point. A tablespace has a directory of its own for each
 # server, so that is all that this deletes there.

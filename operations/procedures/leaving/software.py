@@ -9,26 +9,26 @@ from pathlib import PurePosixPath
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.footprint import AllPackages, HostOrigins, Origins, UnneededPackages
-from facts.lock import FILE as LOCK
-from facts.packages import DivertedFiles, HeldPackages
-from operations import Commands, haproxy, operation, packages, run
-from operations.firewall import nftables
-from operations.firewall.firewalld import POLICY
-from operations.packages import apt, diversions
-from operations.packages.footprint import OVERWRITTEN
-from operations.pgbackrest import hosts, repositories
-from operations.procedures.leaving import traces
-from operations.procedures.leaving.services import remove_command, rmdir_command
-from operations.util import files
-from operations.util.errors import readable
-from operations.util.reading import read
-from operations.util.wait import retry
-from pgha.cluster import Node
-from pgha.deploy import footprint
-from pgha.deploy.footprint import FIREWALL, KEPT_USER, ORIGINALS, Footprint
-from pgha.tls import DIRECTORY
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.footprint import AllPackages, HostOrigins, Origins, UnneededPackages
+from pgha.facts.lock import FILE as LOCK
+from pgha.facts.packages import DivertedFiles, HeldPackages
+from pgha.model.cluster import Node
+from pgha.model.deploy import footprint
+from pgha.model.deploy.footprint import FIREWALL, KEPT_USER, ORIGINALS, Footprint
+from pgha.model.tls import DIRECTORY
+from pgha.operations import Commands, haproxy, operation, packages, run
+from pgha.operations.firewall import nftables
+from pgha.operations.firewall.firewalld import POLICY
+from pgha.operations.packages import apt, diversions
+from pgha.operations.packages.footprint import OVERWRITTEN
+from pgha.operations.pgbackrest import hosts, repositories
+from pgha.operations.procedures.leaving import traces
+from pgha.operations.procedures.leaving.services import remove_command, rmdir_command
+from pgha.operations.util import files
+from pgha.operations.util.errors import readable
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import retry
 
 ZONES = "/etc/firewalld/zones/*.xml"
 # What administrators have added, and the packages whose removal would delete or disable it.

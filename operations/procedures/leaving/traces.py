@@ -4,25 +4,25 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from fnmatch import fnmatch
 
-from agents.early_failover.settings import FILE as GATE_SETTINGS
-from agents.findings import model
-from agents.site_guard.settings import FILE as SITE_SETTINGS
-from facts.footprint import MatchingPaths
-from operations import findings, haproxy, keepalived, pgbouncer, system
-from operations.etcd import members as etcd
-from operations.monitoring import server as prometheus
-from operations.packages import apt
-from operations.patroni import early_failover, failover_slots, site
-from operations.patroni.members import RELEASED_RELAY
-from operations.pgbackrest import claim, clones, hosts, repositories, turns
-from operations.pgbackrest.repositories import UNITS
-from operations.util.errors import readable
-from operations.util.programs import LIBRARY
-from operations.util.reading import read
-from pgha.cluster import ETCDCTL, Node
-from pgha.procedures import adopt
-from pgha.procedures.upgrade import major
-from pgha.tls import DIRECTORY
+from pgha.agents.early_failover.settings import FILE as GATE_SETTINGS
+from pgha.agents.findings import model
+from pgha.agents.site_guard.settings import FILE as SITE_SETTINGS
+from pgha.facts.footprint import MatchingPaths
+from pgha.model.cluster import ETCDCTL, Node
+from pgha.model.procedures import adopt
+from pgha.model.procedures.upgrade import major
+from pgha.model.tls import DIRECTORY
+from pgha.operations import findings, haproxy, keepalived, pgbouncer, system
+from pgha.operations.etcd import members as etcd
+from pgha.operations.monitoring import server as prometheus
+from pgha.operations.packages import apt
+from pgha.operations.patroni import early_failover, failover_slots, site
+from pgha.operations.patroni.members import RELEASED_RELAY
+from pgha.operations.pgbackrest import claim, clones, hosts, repositories, turns
+from pgha.operations.pgbackrest.repositories import UNITS
+from pgha.operations.util.errors import readable
+from pgha.operations.util.programs import LIBRARY
+from pgha.operations.util.reading import read
 
 # The rest of a host. It comes last, since PostgreSQL archives its last WAL with these files.
 HOST = "host"

@@ -3,19 +3,19 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from facts.footprint import MentionsPort
-from operations import firewall, packages, ssh_trust
-from operations.firewall.firewalld import POLICY
-from operations.packages import footprint
-from operations.preflight import changes
-from operations.procedures.leaving import services, software, traces
-from operations.procedures.leaving.traces import HOST, PARTS
-from operations.util.reading import read
-from pgha.cluster import SSH_PORT, Node
-from pgha.deploy import record
-from pgha.deploy.record import Record
-from pgha.errors import ClusterError
-from pgha.tls import DIRECTORY
+from pgha.facts.footprint import MentionsPort
+from pgha.model.cluster import SSH_PORT, Node
+from pgha.model.deploy import record
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.tls import DIRECTORY
+from pgha.operations import firewall, packages, ssh_trust
+from pgha.operations.firewall.firewalld import POLICY
+from pgha.operations.packages import footprint
+from pgha.operations.preflight import changes
+from pgha.operations.procedures.leaving import services, software, traces
+from pgha.operations.procedures.leaving.traces import HOST, PARTS
+from pgha.operations.util.reading import read
 
 
 def is_installed(node: Node) -> bool:

@@ -4,15 +4,15 @@ No data can be lost: a restore renames old data directories and never deletes on
 single tables instead, and does not change the cluster.
 """
 
-from operations import checks, patroni, pgbouncer, postgresql, run
-from operations.monitoring import exporters
-from operations.patroni import dynamic_config
-from operations.pgbackrest import claim, missed, place
-from operations.postgresql import databases, deleted_roles
-from operations.procedures.restore import finish, members, recover, stanza, undo
-from operations.procedures.restore.plan import RestorePlan
-from pgha.cluster import Node
-from pgha.secrets import Secrets
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.operations import checks, patroni, pgbouncer, postgresql, run
+from pgha.operations.monitoring import exporters
+from pgha.operations.patroni import dynamic_config
+from pgha.operations.pgbackrest import claim, missed, place
+from pgha.operations.postgresql import databases, deleted_roles
+from pgha.operations.procedures.restore import finish, members, recover, stanza, undo
+from pgha.operations.procedures.restore.plan import RestorePlan
 
 
 def follow_plan(node: Node, secrets: Secrets, plan: RestorePlan) -> None:

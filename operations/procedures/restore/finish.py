@@ -6,17 +6,22 @@ from shlex import quote
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.patroni import PatroniStatus
-from facts.pgbackrest import PgbackrestInfo
-from facts.restorable import RestorableBackups
-from facts.restore import RecoveryLog
-from operations import Commands, operation, run
-from operations.patroni import dynamic_config, wal_directory
-from operations.patroni.members import wait_for_member
-from operations.pgbackrest import claim
-from operations.pgbackrest import hosts as pgbackrest
-from operations.procedures.restore.plan import (
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.pgbackrest import PgbackrestInfo
+from pgha.facts.restorable import RestorableBackups
+from pgha.facts.restore import RecoveryLog
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.safety import leader
+from pgha.model.tasks import command
+from pgha.model.text import fields
+from pgha.operations import Commands, operation, run
+from pgha.operations.patroni import dynamic_config, wal_directory
+from pgha.operations.patroni.members import wait_for_member
+from pgha.operations.pgbackrest import claim
+from pgha.operations.pgbackrest import hosts as pgbackrest
+from pgha.operations.procedures.restore.plan import (
     STAMP,
     RestorePlan,
     is_restored_host,
@@ -25,16 +30,11 @@ from operations.procedures.restore.plan import (
     runs_restored,
     work_dir,
 )
-from operations.procedures.restore.recover import SCRIPT, UNIT
-from operations.util import units
-from operations.util.reading import read
-from operations.util.screen import say
-from operations.util.wait import retry
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.safety import leader
-from pgha.tasks import command
-from pgha.text import fields
+from pgha.operations.procedures.restore.recover import SCRIPT, UNIT
+from pgha.operations.util import units
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
+from pgha.operations.util.wait import retry
 
 
 @operation("Wait for the primary")

@@ -9,11 +9,13 @@ from typing import Literal
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from operations import Commands, operation, run
-from operations.etcd import auth
-from operations.patroni.members import stop_command
-from operations.procedures.restore.plan import (
+from pgha.facts.as_owner import AS_OWNER
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.operations import Commands, operation, run
+from pgha.operations.etcd import auth
+from pgha.operations.patroni.members import stop_command
+from pgha.operations.procedures.restore.plan import (
     REPLACED,
     RestorePlan,
     is_restored_host,
@@ -21,9 +23,7 @@ from operations.procedures.restore.plan import (
     runs_restored,
     work_dir,
 )
-from operations.util.wait import retry
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
+from pgha.operations.util.wait import retry
 
 START = "systemctl enable --now patroni.service"
 # Patroni's keys that describe the old members and their timeline. Its dynamic configuration stays.

@@ -13,11 +13,11 @@ from typing import Any
 
 from pyinfra import host
 
-from facts.restore import RestoreProgress, RestoreState
-from operations import run
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
+from pgha.facts.restore import RestoreProgress, RestoreState
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.operations import run
+from pgha.operations.util.reading import read
 
 UNDO = "undo"
 REPLACED = "replaced"  # the mark of a host that has moved its old data aside

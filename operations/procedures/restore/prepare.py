@@ -8,21 +8,35 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
 from datetime import UTC, datetime
 
-from facts.patroni import PatroniStatus
-from facts.restorable import Restorable, RestorableBackups
-from facts.restore import RestoreState
-from operations import guards, preflight, run
-from operations.patroni import additions
-from operations.pgbackrest import claim
-from operations.preflight.confirm import require_confirmation
-from operations.procedures.restore.plan import (
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.restorable import Restorable, RestorableBackups
+from pgha.facts.restore import RestoreState
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures import states
+from pgha.model.procedures.restore.pitr import (
+    RESTORE_BY_HAND,
+    RecoveryPath,
+    backup_arguments,
+    skip_tablespaces,
+)
+from pgha.model.procedures.restore.targets import TARGET_HINT, parse_target
+from pgha.model.safety import leader
+from pgha.model.settings.repositories import MAIN
+from pgha.model.tasks import State
+from pgha.model.text import fields
+from pgha.operations import guards, preflight, run
+from pgha.operations.patroni import additions
+from pgha.operations.pgbackrest import claim
+from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures.restore.plan import (
     RestorePlan,
     all_progress,
     restored_dir,
     stamp,
     unfinished_plan,
 )
-from operations.procedures.restore.source import (
+from pgha.operations.procedures.restore.source import (
     BackupSource,
     abandoned,
     choose_path,
@@ -31,23 +45,9 @@ from operations.procedures.restore.source import (
     read_repository,
     read_tablespaces,
 )
-from operations.util.errors import report_errors
-from operations.util.reading import read
-from operations.util.run_state import once
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.procedures import states
-from pgha.procedures.restore.pitr import (
-    RESTORE_BY_HAND,
-    RecoveryPath,
-    backup_arguments,
-    skip_tablespaces,
-)
-from pgha.procedures.restore.targets import TARGET_HINT, parse_target
-from pgha.safety import leader
-from pgha.settings.repositories import MAIN
-from pgha.tasks import State
-from pgha.text import fields
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
 
 # Why a data directory cannot be moved aside, by `RestoreState.immovable`.
 IMMOVABLE = {

@@ -7,14 +7,19 @@ continues if this run is interrupted.
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.archive import ArchivedSegment
-from facts.as_owner import AS_OWNER
-from facts.restorable import ArchiveListing
-from operations import Commands, operation, postgresql
-from operations.patroni import wal_directory
-from operations.pgbackrest import place
-from operations.pgbackrest.clones import SOURCE_CONFIG
-from operations.procedures.restore.plan import (
+from pgha.facts.archive import ArchivedSegment
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.restorable import ArchiveListing
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import patroni_config
+from pgha.model.procedures.restore.targets import Target, parse_target
+from pgha.model.tasks import command
+from pgha.operations import Commands, operation, postgresql
+from pgha.operations.patroni import wal_directory
+from pgha.operations.pgbackrest import place
+from pgha.operations.pgbackrest.clones import SOURCE_CONFIG
+from pgha.operations.procedures.restore.plan import (
     RestorePlan,
     is_restored_host,
     is_swapped,
@@ -23,16 +28,11 @@ from operations.procedures.restore.plan import (
     restored_dir,
     work_dir,
 )
-from operations.util import files, units
-from operations.util.files import Directory, File
-from operations.util.reading import read
-from operations.util.screen import say
-from operations.util.wait import wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.postgres import patroni_config
-from pgha.procedures.restore.targets import Target, parse_target
-from pgha.tasks import command
+from pgha.operations.util import files, units
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
+from pgha.operations.util.wait import wait_until
 
 ARCHIVED_SECONDS = 120.0
 SCRIPT = "/usr/local/sbin/pgha-restore"

@@ -8,26 +8,26 @@ from typing import Any, TypeVar
 
 from pyinfra.api import FactBase
 
-from agents.common import wal
-from facts.archive import ArchivedSegment
-from facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
-from operations import postgresql, run, ssh_trust
-from operations.pgbackrest import claim, inspection, place, repositories
-from operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
-from operations.util.reading import read
-from operations.util.screen import step
-from operations.util.wait import within
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.procedures.restore import timelines
-from pgha.procedures.restore.accidents import parse_moment
-from pgha.procedures.restore.pitr import Archive, RecoveryPath, could_reach, find_path
-from pgha.procedures.restore.targets import Target
-from pgha.settings.backups import DirectSource
-from pgha.settings.repositories import MAIN
-from pgha.settings.stores import Bucket, Store
-from pgha.systems.versions import Feature
-from pgha.tasks import option
+from pgha.agents.common import wal
+from pgha.facts.archive import ArchivedSegment
+from pgha.facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore import timelines
+from pgha.model.procedures.restore.accidents import parse_moment
+from pgha.model.procedures.restore.pitr import Archive, RecoveryPath, could_reach, find_path
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.settings.backups import DirectSource
+from pgha.model.settings.repositories import MAIN
+from pgha.model.settings.stores import Bucket, Store
+from pgha.model.systems.versions import Feature
+from pgha.model.tasks import option
+from pgha.operations import postgresql, run, ssh_trust
+from pgha.operations.pgbackrest import claim, inspection, place, repositories
+from pgha.operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import step
+from pgha.operations.util.wait import within
 
 T = TypeVar("T")
 VERSIONS_HINT = (

@@ -9,17 +9,17 @@ import shlex
 from pyinfra import host
 from pyinfra.api import StringCommand
 
-from facts.archive import pgbackrest
-from facts.restorable import StanzaIsDamaged
-from operations import Commands, operation, packages
-from operations.packages import footprint
-from operations.pgbackrest import rclone, repositories
-from operations.procedures.restore.plan import RestorePlan
-from operations.util import files
-from operations.util.reading import read
-from pgha.cluster import Node
-from pgha.secrets import Secrets
-from pgha.settings.stores import Bucket
+from pgha.facts.archive import pgbackrest
+from pgha.facts.restorable import StanzaIsDamaged
+from pgha.model.cluster import Node
+from pgha.model.secrets import Secrets
+from pgha.model.settings.stores import Bucket
+from pgha.operations import Commands, operation, packages
+from pgha.operations.packages import footprint
+from pgha.operations.pgbackrest import rclone, repositories
+from pgha.operations.procedures.restore.plan import RestorePlan
+from pgha.operations.util import files
+from pgha.operations.util.reading import read
 
 
 def repair(node: Node, secrets: Secrets, plan: RestorePlan) -> None:

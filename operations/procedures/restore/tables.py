@@ -6,13 +6,22 @@ from dataclasses import dataclass
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.postgresql import MissingDirectories
-from facts.services import LastRun
-from operations import Commands, operation, run
-from operations.pgbackrest.repositories import KEEP_RESERVE
-from operations.pgbackrest.restore_test import RESTORE_TEST
-from operations.procedures.restore.plan import stamp
-from operations.procedures.restore.source import (
+from pgha.facts.postgresql import MissingDirectories
+from pgha.facts.services import LastRun
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import session
+from pgha.model.procedures.restore.pitr import segments_to
+from pgha.model.procedures.restore.targets import TARGET_HINT, Target, parse_target
+from pgha.model.procedures.upgrade.major import at_version
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import option
+from pgha.model.text import fields
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest.repositories import KEEP_RESERVE
+from pgha.operations.pgbackrest.restore_test import RESTORE_TEST
+from pgha.operations.procedures.restore.plan import stamp
+from pgha.operations.procedures.restore.source import (
     BackupSource,
     abandoned,
     choose_path,
@@ -20,19 +29,10 @@ from operations.procedures.restore.source import (
     read_repository,
     selected_repository,
 )
-from operations.util import units
-from operations.util.errors import report_errors
-from operations.util.reading import read
-from operations.util.screen import say
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.postgres import session
-from pgha.procedures.restore.pitr import segments_to
-from pgha.procedures.restore.targets import TARGET_HINT, Target, parse_target
-from pgha.procedures.upgrade.major import at_version
-from pgha.secrets import Secrets
-from pgha.tasks import option
-from pgha.text import fields
+from pgha.operations.util import units
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.screen import say
 
 UNIT, LOAD_UNIT = "pgha-restore-table", "pgha-load-tables"
 HINT = 'The lines above say why. See "Restore a table" in docs/restore.md, then run this again.'

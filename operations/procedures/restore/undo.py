@@ -9,23 +9,23 @@ from collections.abc import Iterable, Mapping
 
 from pyinfra.api import StringCommand
 
-from facts.patroni import PatroniStatus
-from facts.restorable import RestorableBackups
-from facts.restore import DataDir, RestoreState
-from operations import Commands, operation, run
-from operations.procedures.restore.finish import remove_plan
-from operations.procedures.restore.members import START
-from operations.procedures.restore.plan import UNDO, RestorePlan, stamp, unfinished_plan
-from operations.procedures.restore.prepare import confirm_plan
-from operations.procedures.restore.source import own_repository
-from operations.util.errors import report_errors
-from operations.util.reading import read
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.safety import leader
-from pgha.settings.repositories import MAIN
-from pgha.tasks import command
-from pgha.text import fields
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.restorable import RestorableBackups
+from pgha.facts.restore import DataDir, RestoreState
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.safety import leader
+from pgha.model.settings.repositories import MAIN
+from pgha.model.tasks import command
+from pgha.model.text import fields
+from pgha.operations import Commands, operation, run
+from pgha.operations.procedures.restore.finish import remove_plan
+from pgha.operations.procedures.restore.members import START
+from pgha.operations.procedures.restore.plan import UNDO, RestorePlan, stamp, unfinished_plan
+from pgha.operations.procedures.restore.prepare import confirm_plan
+from pgha.operations.procedures.restore.source import own_repository
+from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
 
 # What pg_controldata prints after the clean shutdown of a primary. For a replica, it prints "shut
 # down in recovery".

@@ -8,14 +8,14 @@ from collections.abc import Sequence
 
 from pyinfra import host
 
-from operations import haproxy, run
-from operations.packages import updates
-from operations.procedures import switchover
-from operations.procedures.upgrade import draining, readiness, restarts
-from operations.util.wait import wait_for_all
-from pgha.cluster import Node
-from pgha.procedures.upgrade.minor import HostStep, Part
-from pgha.secrets import Secrets
+from pgha.model.cluster import Node
+from pgha.model.procedures.upgrade.minor import HostStep, Part
+from pgha.model.secrets import Secrets
+from pgha.operations import haproxy, run
+from pgha.operations.packages import updates
+from pgha.operations.procedures import switchover
+from pgha.operations.procedures.upgrade import draining, readiness, restarts
+from pgha.operations.util.wait import wait_for_all
 
 
 def take_steps(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:

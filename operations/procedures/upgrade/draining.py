@@ -2,9 +2,9 @@
 
 from pyinfra import host, state
 
-from operations import operation, pools, run
-from operations.procedures.upgrade.readiness import read_members
-from pgha.cluster import Node
+from pgha.model.cluster import Node
+from pgha.operations import operation, pools, run
+from pgha.operations.procedures.upgrade.readiness import read_members
 
 
 @operation("Move pooled reads to other members")

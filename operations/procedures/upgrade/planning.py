@@ -3,26 +3,26 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
-from facts.host import HostIdentity
-from facts.services import OutdatedServices
-from operations import guards, packages, preflight, run
-from operations.packages import updates
-from operations.patroni import next_start
-from operations.postgresql import unlogged
-from operations.procedures.upgrade.readiness import accepted, require_ready
-from operations.util import connection
-from operations.util.errors import readable, report_errors
-from operations.util.reading import read
-from operations.util.run_state import once
-from operations.util.screen import ask, confirm, tell
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.hosts import Host
-from pgha.procedures.upgrade import minor
-from pgha.procedures.upgrade.minor import HostStep, Pending
-from pgha.safety import without_copy, would_lose_quorum
-from pgha.systems.versions import UNTESTED_HINT, untested
-from pgha.text import listed
+from pgha.facts.host import HostIdentity
+from pgha.facts.services import OutdatedServices
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.hosts import Host
+from pgha.model.procedures.upgrade import minor
+from pgha.model.procedures.upgrade.minor import HostStep, Pending
+from pgha.model.safety import without_copy, would_lose_quorum
+from pgha.model.systems.versions import UNTESTED_HINT, untested
+from pgha.model.text import listed
+from pgha.operations import guards, packages, preflight, run
+from pgha.operations.packages import updates
+from pgha.operations.patroni import next_start
+from pgha.operations.postgresql import unlogged
+from pgha.operations.procedures.upgrade.readiness import accepted, require_ready
+from pgha.operations.util import connection
+from pgha.operations.util.errors import readable, report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
+from pgha.operations.util.screen import ask, confirm, tell
 
 
 @report_errors()

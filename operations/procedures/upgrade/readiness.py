@@ -4,21 +4,21 @@ from collections.abc import Collection
 
 from pyinfra import host
 
-from facts.etcd import EtcdVotes
-from facts.patroni import PatroniStatus
-from facts.upgrades import OldestTransaction
-from operations import guards, operation, run
-from operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT
-from operations.pools import TRANSACTION_SECONDS
-from operations.util import connection
-from operations.util.reading import read_if_up
-from operations.util.run_state import per_run
-from operations.util.wait import Seen, wait_until
-from pgha.cluster import Cluster, Node
-from pgha.errors import ClusterError
-from pgha.safety import PatroniMember, can_spare, leader, promotable, would_lose_quorum
-from pgha.tasks import command, option
-from pgha.text import size
+from pgha.facts.etcd import EtcdVotes
+from pgha.facts.patroni import PatroniStatus
+from pgha.facts.upgrades import OldestTransaction
+from pgha.model.cluster import Cluster, Node
+from pgha.model.errors import ClusterError
+from pgha.model.safety import PatroniMember, can_spare, leader, promotable, would_lose_quorum
+from pgha.model.tasks import command, option
+from pgha.model.text import size
+from pgha.operations import guards, operation, run
+from pgha.operations.patroni.members import HEALTHY_SECONDS, LOOK_HINT
+from pgha.operations.pools import TRANSACTION_SECONDS
+from pgha.operations.util import connection
+from pgha.operations.util.reading import read_if_up
+from pgha.operations.util.run_state import per_run
+from pgha.operations.util.wait import Seen, wait_until
 
 NO_PRIMARY = "no primary is running"
 

@@ -3,19 +3,19 @@
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
-from facts.files import FilesAndUnits
-from facts.services import OutdatedServices
-from operations import Commands, operation, pgbouncer, run
-from operations.patroni import next_start
-from operations.procedures.upgrade.readiness import expect_healthy, read_members
-from operations.util import files
-from operations.util.errors import readable
-from operations.util.reading import read
-from operations.util.wait import wait_until
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.procedures.upgrade.minor import HostStep
-from pgha.safety import leader
+from pgha.facts.files import FilesAndUnits
+from pgha.facts.services import OutdatedServices
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.upgrade.minor import HostStep
+from pgha.model.safety import leader
+from pgha.operations import Commands, operation, pgbouncer, run
+from pgha.operations.patroni import next_start
+from pgha.operations.procedures.upgrade.readiness import expect_healthy, read_members
+from pgha.operations.util import files
+from pgha.operations.util.errors import readable
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import wait_until
 
 # /run is empty after a reboot. The ID of the boot would not do: containers share their machine's.
 REBOOTING = "/run/pgha-rebooting"

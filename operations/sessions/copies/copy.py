@@ -9,23 +9,23 @@ from functools import cached_property
 from itertools import chain
 from typing import Any
 
-from facts import MARK, own_output
-from operations import sessions
-from operations.pgbackrest.repositories import KEEP_RESERVE
-from operations.pgbackrest.restore_test import RESTORE_TEST
-from operations.procedures.restore.source import BackupSource
-from operations.procedures.restore.tables import HINT, Recovery, recovery_to
-from operations.sessions.psql import Session, SessionError, Tools
-from operations.util.failures import ProgramError
-from operations.util.screen import Line, step, tell
 from pgha import PROJECT
-from pgha.cluster import SOCKET_DIR, Node
-from pgha.errors import ClusterError
-from pgha.postgres.session import GROUPS, conninfo, options
-from pgha.procedures.restore.targets import Target
-from pgha.procedures.upgrade.major import at_version
-from pgha.systems.platforms import version_of
-from pgha.text import size, some
+from pgha.facts import MARK, own_output
+from pgha.model.cluster import SOCKET_DIR, Node
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.session import GROUPS, conninfo, options
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.procedures.upgrade.major import at_version
+from pgha.model.systems.platforms import version_of
+from pgha.model.text import size, some
+from pgha.operations import sessions
+from pgha.operations.pgbackrest.repositories import KEEP_RESERVE
+from pgha.operations.pgbackrest.restore_test import RESTORE_TEST
+from pgha.operations.procedures.restore.source import BackupSource
+from pgha.operations.procedures.restore.tables import HINT, Recovery, recovery_to
+from pgha.operations.sessions.psql import Session, SessionError, Tools
+from pgha.operations.util.failures import ProgramError
+from pgha.operations.util.screen import Line, step, tell
 
 READY = "the copy is ready"
 UNQUALIFIED = r'(function [^.(]+\(.*|(relation|type) "[^.]+"|operator) does not exist'

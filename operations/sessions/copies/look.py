@@ -5,13 +5,13 @@ import signal
 import subprocess
 from collections.abc import Sequence
 
-from operations import sessions
-from operations.procedures.restore.source import BackupSource
-from operations.sessions.copies import server, tunnel
-from operations.util.screen import tell
-from pgha.postgres.session import OLDEST, options
-from pgha.procedures.restore.targets import Target
-from pgha.text import some
+from pgha.model.postgres.session import OLDEST, options
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.text import some
+from pgha.operations import sessions
+from pgha.operations.procedures.restore.source import BackupSource
+from pgha.operations.sessions.copies import server, tunnel
+from pgha.operations.util.screen import tell
 
 UNLOGGED = """SELECT regexp_replace(oid::regclass::text, '^public[.]', '') AS name FROM pg_class
 WHERE relpersistence = 'u' AND relkind = 'r' ORDER BY 1"""

@@ -7,19 +7,19 @@ from contextlib import ExitStack
 from pathlib import Path
 from subprocess import DEVNULL
 
-from operations import sessions
-from operations.procedures.restore.source import BackupSource
-from operations.sessions.copies import server
-from operations.sessions.copies.copy import Database, prepare
-from operations.sessions.psql import LOCK_TIMEOUT, SessionError
-from operations.util.screen import step, tell
 from pgha import PROJECT
-from pgha.diagnosis.migration import log
-from pgha.diagnosis.migration.report import Report
-from pgha.errors import ClusterError
-from pgha.procedures.restore.targets import Target
-from pgha.sql import literal, name_of
-from pgha.text import printable
+from pgha.model.diagnosis.migration import log
+from pgha.model.diagnosis.migration.report import Report
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.sql import literal, name_of
+from pgha.model.text import printable
+from pgha.operations import sessions
+from pgha.operations.procedures.restore.source import BackupSource
+from pgha.operations.sessions.copies import server
+from pgha.operations.sessions.copies.copy import Database, prepare
+from pgha.operations.sessions.psql import LOCK_TIMEOUT, SessionError
+from pgha.operations.util.screen import step, tell
 
 Migration = Callable[[Database, str], int]
 """Runs on a copy as a role, and returns an exit status."""

@@ -8,17 +8,17 @@ from typing import Any
 
 import gevent
 
-from operations import sessions
-from operations.pgbackrest.restore_test import needed_mib
-from operations.procedures.restore.source import BackupSource, archive_now
-from operations.procedures.restore.tables import Recovery, recovery_to
-from operations.sessions.copies.copy import Database, prepare, start, wait_until_ready
-from operations.sessions.psql import Session, SessionError
-from operations.util.screen import tell
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.procedures.restore.targets import Target
-from pgha.text import roughly, size
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.text import roughly, size
+from pgha.operations import sessions
+from pgha.operations.pgbackrest.restore_test import needed_mib
+from pgha.operations.procedures.restore.source import BackupSource, archive_now
+from pgha.operations.procedures.restore.tables import Recovery, recovery_to
+from pgha.operations.sessions.copies.copy import Database, prepare, start, wait_until_ready
+from pgha.operations.sessions.psql import Session, SessionError
+from pgha.operations.util.screen import tell
 
 BEAT_SECONDS, IDLE_SECONDS = 2, 1800
 # A slow disk, and pgBackRest's start for each segment.

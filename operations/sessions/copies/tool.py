@@ -10,13 +10,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from operations import sessions
-from operations.sessions.copies import isolated, tunnel
-from operations.sessions.copies.copy import Database
-from operations.util.screen import tell
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.text import printable
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.text import printable
+from pgha.operations import sessions
+from pgha.operations.sessions.copies import isolated, tunnel
+from pgha.operations.sessions.copies.copy import Database
+from pgha.operations.util.screen import tell
 
 # The copy's port is new in each run, so a URL with a server and without a variable is another one.
 FIXED_URL = re.compile(

@@ -11,11 +11,11 @@ from urllib.parse import quote
 
 import gevent
 
-from facts import MARK
-from operations.sessions.copies.copy import Database
-from operations.sessions.psql import CHUNK_BYTES
-from pgha.secrets.scram import verifier
-from pgha.sql import literal, name_of
+from pgha.facts import MARK
+from pgha.model.secrets.scram import verifier
+from pgha.model.sql import literal, name_of
+from pgha.operations.sessions.copies.copy import Database
+from pgha.operations.sessions.psql import CHUNK_BYTES
 
 ADDRESS = "127.0.0.1"
 # Connects stdin and stdout to a socket, until either side ends.

@@ -3,14 +3,14 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import groupby
 
-from operations.sessions.importing import catalog
-from operations.sessions.importing.catalog import Protected, Role, Server
-from operations.sessions.importing.move import Move
-from operations.sessions.importing.roles import CLOSED_GROUPS
-from pgha.databases.privileges import READ, WRITE
-from pgha.settings import databases as declared
-from pgha.settings.databases import RESERVED_ROLES, Database
-from pgha.text import some
+from pgha.model.databases.privileges import READ, WRITE
+from pgha.model.settings import databases as declared
+from pgha.model.settings.databases import RESERVED_ROLES, Database
+from pgha.model.text import some
+from pgha.operations.sessions.importing import catalog
+from pgha.operations.sessions.importing.catalog import Protected, Role, Server
+from pgha.operations.sessions.importing.move import Move
+from pgha.operations.sessions.importing.roles import CLOSED_GROUPS
 
 ATTRIBUTES = {"LOGIN", "BYPASSRLS", "CREATEDB", "CREATEROLE"}
 Held = tuple[str, str, str]  # an object, a role, and its privilege

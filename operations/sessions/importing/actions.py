@@ -5,15 +5,23 @@ import sys
 
 import click
 
-from operations import sessions
-from operations.sessions.importing import address, dump, end, start, status, subscription, switch
-from operations.sessions.importing.move import END_FORMER, Move, Primary, State
-from operations.sessions.psql import Tools
-from operations.util.screen import tell, warn
-from pgha.cluster import Cluster
-from pgha.errors import ClusterError
-from pgha.postgres import session
-from pgha.text import some
+from pgha.model.cluster import Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import session
+from pgha.model.text import some
+from pgha.operations import sessions
+from pgha.operations.sessions.importing import (
+    address,
+    dump,
+    end,
+    start,
+    status,
+    subscription,
+    switch,
+)
+from pgha.operations.sessions.importing.move import END_FORMER, Move, Primary, State
+from pgha.operations.sessions.psql import Tools
+from pgha.operations.util.screen import tell, warn
 
 DIFFERENT = 3  # as for `pgha drift`
 

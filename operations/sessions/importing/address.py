@@ -4,8 +4,8 @@ import re
 from collections.abc import Mapping
 from urllib.parse import unquote
 
-from pgha.errors import ClusterError
-from pgha.postgres import session
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import session
 
 HINT = (
     "Use postgresql://USER@HOST:PORT/DATABASE, or 'host=… user=… dbname=…'. In a URL, write"

@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any, TypedDict
 
-from operations.sessions.psql import Session, SessionError
 from pgha import PROJECT
-from pgha.sql import array, name_of
+from pgha.model.sql import array, name_of
+from pgha.operations.sessions.psql import Session, SessionError
 
 # The cluster accepts no MD5 passwords.
 VERIFIERS = (

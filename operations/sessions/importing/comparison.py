@@ -5,13 +5,13 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from operations.sessions.importing import access, replication
-from operations.sessions.importing.catalog import Relation
-from operations.sessions.importing.definitions import Schemas
-from operations.sessions.importing.move import Move, Side
-from operations.util.screen import step
-from pgha.sql import name_of
-from pgha.text import count, some
+from pgha.model.sql import name_of
+from pgha.model.text import count, some
+from pgha.operations.sessions.importing import access, replication
+from pgha.operations.sessions.importing.catalog import Relation
+from pgha.operations.sessions.importing.definitions import Schemas
+from pgha.operations.sessions.importing.move import Move, Side
+from pgha.operations.util.screen import step
 
 SNAPSHOT = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1"
 # How long writes to a table wait for the follower. If this run freezes, the server ends its lock.

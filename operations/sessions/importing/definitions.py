@@ -4,10 +4,10 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import zip_longest
 
-from operations.sessions.importing import catalog, schema, script
-from operations.sessions.importing.move import Move
-from operations.sessions.importing.script import Entry
-from pgha.text import some
+from pgha.model.text import some
+from pgha.operations.sessions.importing import catalog, schema, script
+from pgha.operations.sessions.importing.move import Move
+from pgha.operations.sessions.importing.script import Entry
 
 Definitions = dict[str, tuple[str, ...]]
 OPTIONS = ("--schema-only", "--no-owner", "--no-privileges")

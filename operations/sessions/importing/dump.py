@@ -2,12 +2,12 @@
 
 import click
 
-from operations.sessions.importing import catalog, comparison, schema, settings, start
-from operations.sessions.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
-from operations.sessions.importing.move import Move
-from operations.util.screen import show, step
-from pgha.errors import ClusterError
-from pgha.text import some
+from pgha.model.errors import ClusterError
+from pgha.model.text import some
+from pgha.operations.sessions.importing import catalog, comparison, schema, settings, start
+from pgha.operations.sessions.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
+from pgha.operations.sessions.importing.move import Move
+from pgha.operations.util.screen import show, step
 
 
 def copy(move: Move) -> bool:

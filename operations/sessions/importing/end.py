@@ -2,13 +2,13 @@
 
 import click
 
-from operations.sessions.importing import fence, replication, schema
-from operations.sessions.importing.move import END_FORMER, EXEMPTIONS, Move
-from operations.sessions.psql import SessionError
-from operations.util import manual
-from operations.util.screen import confirm, step
-from pgha.errors import ClusterError
-from pgha.sql import name_of
+from pgha.model.errors import ClusterError
+from pgha.model.sql import name_of
+from pgha.operations.sessions.importing import fence, replication, schema
+from pgha.operations.sessions.importing.move import END_FORMER, EXEMPTIONS, Move
+from pgha.operations.sessions.psql import SessionError
+from pgha.operations.util import manual
+from pgha.operations.util.screen import confirm, step
 
 
 def finish(move: Move) -> None:

@@ -10,13 +10,13 @@ The parameter is still set, for clients that list both sides with target_session
 
 import time
 
-from operations.sessions.importing import catalog
-from operations.sessions.importing.catalog import Relation
-from operations.sessions.importing.move import Side
-from operations.util.wait import within
-from pgha.errors import ClusterError
-from pgha.sql import name_of
-from pgha.text import some
+from pgha.model.errors import ClusterError
+from pgha.model.sql import name_of
+from pgha.model.text import some
+from pgha.operations.sessions.importing import catalog
+from pgha.operations.sessions.importing.catalog import Relation
+from pgha.operations.sessions.importing.move import Side
+from pgha.operations.util.wait import within
 
 TRIES, PAUSE_SECONDS = 3, 5
 # For the transactions that are open when a side closes: before, and after their sessions are ended.

@@ -6,14 +6,14 @@ from collections.abc import Callable
 from dataclasses import asdict, dataclass, field
 from functools import cached_property
 
-from facts.unfinished import IMPORTS
-from operations.postgresql import LOG_NOTHING
-from operations.sessions.importing import address
-from operations.sessions.psql import LOCK_TIMEOUT, Session, SessionError, Tools
-from pgha.cluster import SOCKET_DIR, Cluster
-from pgha.errors import ClusterError
-from pgha.postgres.session import GROUPS, options
-from pgha.sql import IMPORT_PREFIX, SHARED, array, literal
+from pgha.facts.unfinished import IMPORTS
+from pgha.model.cluster import SOCKET_DIR, Cluster
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.session import GROUPS, options
+from pgha.model.sql import IMPORT_PREFIX, SHARED, array, literal
+from pgha.operations.postgresql import LOG_NOTHING
+from pgha.operations.sessions.importing import address
+from pgha.operations.sessions.psql import LOCK_TIMEOUT, Session, SessionError, Tools
 
 # In the database postgres, so that the state survives a failover together with the data.
 TABLE = IMPORTS

@@ -4,13 +4,13 @@ import shlex
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from operations.sessions.importing import locales
-from operations.sessions.importing.catalog import Locale, Relation, Role, Server
-from pgha.errors import ClusterError
-from pgha.settings.databases import RESERVED_ROLES
-from pgha.sql import name_of
-from pgha.systems.extensions import KNOWN
-from pgha.text import count, every, size, some
+from pgha.model.errors import ClusterError
+from pgha.model.settings.databases import RESERVED_ROLES
+from pgha.model.sql import name_of
+from pgha.model.systems.extensions import KNOWN
+from pgha.model.text import count, every, size, some
+from pgha.operations.sessions.importing import locales
+from pgha.operations.sessions.importing.catalog import Locale, Relation, Role, Server
 
 # One for the changes, and one for each of the two tables that PostgreSQL copies at a time.
 NEEDED_SLOTS = 3

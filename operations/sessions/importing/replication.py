@@ -3,12 +3,12 @@
 import json
 from collections.abc import Mapping
 
-from operations.sessions.importing import address, catalog, obstacles
-from operations.sessions.importing.move import Side
-from operations.sessions.psql import Session
-from operations.util.wait import within
-from pgha.errors import ClusterError
-from pgha.sql import literal
+from pgha.model.errors import ClusterError
+from pgha.model.sql import literal
+from pgha.operations.sessions.importing import address, catalog, obstacles
+from pgha.operations.sessions.importing.move import Side
+from pgha.operations.sessions.psql import Session
+from pgha.operations.util.wait import within
 
 # A commit that flushes the WAL before it, and that no subscriber receives: it changes no table.
 MARK = "SELECT to_jsonb(pg_current_wal_insert_lsn()) FROM lo_unlink(lo_create(0))"

@@ -3,11 +3,11 @@
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from operations.sessions.importing.catalog import Role, Server
-from pgha.databases import LISTS
-from pgha.settings.databases import RESERVED_ROLES
-from pgha.settings.parameters import is_safe
-from pgha.sql import literal, name_of
+from pgha.model.databases import LISTS
+from pgha.model.settings.databases import RESERVED_ROLES
+from pgha.model.settings.parameters import is_safe
+from pgha.model.sql import literal, name_of
+from pgha.operations.sessions.importing.catalog import Role, Server
 
 # A member of these could take over the database hosts.
 CLOSED_GROUPS = {

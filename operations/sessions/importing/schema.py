@@ -5,12 +5,12 @@ import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from operations.sessions.importing import address, locales, script
-from operations.sessions.importing.catalog import Locale
-from operations.sessions.importing.move import AS_SUPERUSER, Move, Primary
-from operations.sessions.importing.script import Entry, Failure
-from operations.sessions.psql import encoded
-from pgha.sql import IMPORT_PREFIX, array, name_of
+from pgha.model.sql import IMPORT_PREFIX, array, name_of
+from pgha.operations.sessions.importing import address, locales, script
+from pgha.operations.sessions.importing.catalog import Locale
+from pgha.operations.sessions.importing.move import AS_SUPERUSER, Move, Primary
+from pgha.operations.sessions.importing.script import Entry, Failure
+from pgha.operations.sessions.psql import encoded
 
 TEMPORARY = f"{IMPORT_PREFIX}trial_"
 # The name of a temporary database ends with the process of the run that uses it.

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from pgha.text import some
+from pgha.model.text import some
 
 # pg_dump's comment above each object, and the parameters that it sets for this and later ones.
 HEADING = re.compile(

@@ -6,19 +6,19 @@ from typing import Any
 
 import click
 
-from operations import run
-from operations.sessions.importing import catalog
-from operations.sessions.importing.catalog import Role, Server
-from operations.sessions.importing.move import Move
-from operations.sessions.importing.roles import search_path_of_postgres
-from operations.util.screen import show
 from pgha import PROJECT
-from pgha.cluster import Cluster
-from pgha.secrets import SHORTEST
-from pgha.settings.databases import RESERVED_ROLES, Extension
-from pgha.settings.literals import literal
-from pgha.settings.types import DatabaseName, RoleName, accepts
-from pgha.text import every
+from pgha.model.cluster import Cluster
+from pgha.model.secrets import SHORTEST
+from pgha.model.settings.databases import RESERVED_ROLES, Extension
+from pgha.model.settings.literals import literal
+from pgha.model.settings.types import DatabaseName, RoleName, accepts
+from pgha.model.text import every
+from pgha.operations import run
+from pgha.operations.sessions.importing import catalog
+from pgha.operations.sessions.importing.catalog import Role, Server
+from pgha.operations.sessions.importing.move import Move
+from pgha.operations.sessions.importing.roles import search_path_of_postgres
+from pgha.operations.util.screen import show
 
 
 def show_missing(move: Move) -> None:

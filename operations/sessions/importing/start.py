@@ -6,7 +6,12 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import click
 
-from operations.sessions.importing import (
+from pgha.model.databases import ownership
+from pgha.model.errors import ClusterError
+from pgha.model.settings.databases import RESERVED_DATABASES, RESERVED_ROLES
+from pgha.model.sql import literal, name_of
+from pgha.model.text import count, every, size, some
+from pgha.operations.sessions.importing import (
     address,
     catalog,
     fence,
@@ -15,16 +20,11 @@ from operations.sessions.importing import (
     roles,
     trial,
 )
-from operations.sessions.importing.address import OLDEST
-from operations.sessions.importing.move import EXEMPTIONS, Move, Side, State
-from operations.sessions.importing.obstacles import Survey
-from operations.sessions.psql import SessionError
-from operations.util.screen import confirm, show, step
-from pgha.databases import ownership
-from pgha.errors import ClusterError
-from pgha.settings.databases import RESERVED_DATABASES, RESERVED_ROLES
-from pgha.sql import literal, name_of
-from pgha.text import count, every, size, some
+from pgha.operations.sessions.importing.address import OLDEST
+from pgha.operations.sessions.importing.move import EXEMPTIONS, Move, Side, State
+from pgha.operations.sessions.importing.obstacles import Survey
+from pgha.operations.sessions.psql import SessionError
+from pgha.operations.util.screen import confirm, show, step
 
 
 def announce(move: Move, is_preview: bool) -> None:

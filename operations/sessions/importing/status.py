@@ -4,7 +4,8 @@ import time
 
 import click
 
-from operations.sessions.importing import (
+from pgha.model.text import size, some
+from pgha.operations.sessions.importing import (
     address,
     catalog,
     comparison,
@@ -12,10 +13,9 @@ from operations.sessions.importing import (
     replication,
     subscription,
 )
-from operations.sessions.importing.comparison import LAG_SECONDS, Comparison
-from operations.sessions.importing.move import Move
-from operations.util.screen import show
-from pgha.text import size, some
+from pgha.operations.sessions.importing.comparison import LAG_SECONDS, Comparison
+from pgha.operations.sessions.importing.move import Move
+from pgha.operations.util.screen import show
 
 
 def show_status(move: Move) -> bool:

@@ -6,8 +6,11 @@ import time
 
 import click
 
-from operations import sessions
-from operations.sessions.importing import (
+from pgha.model.errors import ClusterError
+from pgha.model.sql import literal
+from pgha.model.text import size
+from pgha.operations import sessions
+from pgha.operations.sessions.importing import (
     address,
     catalog,
     fence,
@@ -17,11 +20,8 @@ from operations.sessions.importing import (
     start,
     switch,
 )
-from operations.sessions.importing.move import Move
-from operations.util.screen import step
-from pgha.errors import ClusterError
-from pgha.sql import literal
-from pgha.text import size
+from pgha.operations.sessions.importing.move import Move
+from pgha.operations.util.screen import step
 
 # A subscription retries after an error. This many of them show that it will not recover by itself.
 MOST_ERRORS = 5

@@ -11,7 +11,13 @@ from collections.abc import Iterator, Sequence
 import click
 import gevent
 
-from operations.sessions.importing import (
+from pgha.model.databases import ownership
+from pgha.model.errors import ClusterError
+from pgha.model.secrets.scram import verifier
+from pgha.model.settings.databases import RESERVED_ROLES
+from pgha.model.sql import literal, name_of
+from pgha.model.text import count, every, some
+from pgha.operations.sessions.importing import (
     access,
     address,
     catalog,
@@ -21,17 +27,11 @@ from operations.sessions.importing import (
     replication,
     start,
 )
-from operations.sessions.importing.comparison import Comparison, Result
-from operations.sessions.importing.definitions import Schemas
-from operations.sessions.importing.move import END_FORMER, Move, Side
-from operations.sessions.psql import SessionError
-from operations.util.screen import confirm, show, step
-from pgha.databases import ownership
-from pgha.errors import ClusterError
-from pgha.secrets.scram import verifier
-from pgha.settings.databases import RESERVED_ROLES
-from pgha.sql import literal, name_of
-from pgha.text import count, every, some
+from pgha.operations.sessions.importing.comparison import Comparison, Result
+from pgha.operations.sessions.importing.definitions import Schemas
+from pgha.operations.sessions.importing.move import END_FORMER, Move, Side
+from pgha.operations.sessions.psql import SessionError
+from pgha.operations.util.screen import confirm, show, step
 
 # While writes are stopped: the time for comparing tables again, and the limit for everything.
 COMPARE_SECONDS, STOPPED_SECONDS = 5, 60

@@ -4,12 +4,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import nullcontext
 from typing import NamedTuple
 
-from operations.sessions.importing import roles, schema
-from operations.sessions.importing.move import Move
-from operations.sessions.importing.obstacles import Survey
-from operations.sessions.importing.script import Entry, Failure
-from pgha.sql import name_of
-from pgha.text import count
+from pgha.model.sql import name_of
+from pgha.model.text import count
+from pgha.operations.sessions.importing import roles, schema
+from pgha.operations.sessions.importing.move import Move
+from pgha.operations.sessions.importing.obstacles import Survey
+from pgha.operations.sessions.importing.script import Entry, Failure
 
 # SQLSTATE. The class 42 has unknown names and missing privileges.
 NO_SCHEMA, NO_MEMORY, NAMES = "3F000", "53200", "42"

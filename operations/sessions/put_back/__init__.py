@@ -7,17 +7,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from operations import sessions
-from operations.procedures.restore.source import BackupSource, archive_now
-from operations.procedures.restore.tables import suffix
-from operations.sessions.copies.copy import Database, on_primary, restored
-from operations.sessions.psql import LOCK_TIMEOUT, SessionError
-from operations.sessions.put_back import database, rows, tables
-from operations.util.screen import tell, warn
-from pgha.errors import ClusterError
-from pgha.postgres import session
-from pgha.procedures.restore.targets import Target
-from pgha.text import some
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import session
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.text import some
+from pgha.operations import sessions
+from pgha.operations.procedures.restore.source import BackupSource, archive_now
+from pgha.operations.procedures.restore.tables import suffix
+from pgha.operations.sessions.copies.copy import Database, on_primary, restored
+from pgha.operations.sessions.psql import LOCK_TIMEOUT, SessionError
+from pgha.operations.sessions.put_back import database, rows, tables
+from pgha.operations.util.screen import tell, warn
 
 NAME_BYTES = 63
 

@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from contextlib import closing
 from difflib import get_close_matches
 
-from operations.sessions.copies.copy import Database
-from pgha.errors import ClusterError
-from pgha.procedures.restore import names
-from pgha.procedures.restore.names import Name
-from pgha.text import some
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore import names
+from pgha.model.procedures.restore.names import Name
+from pgha.model.text import some
+from pgha.operations.sessions.copies.copy import Database
 
 TABLES = """
 SELECT c.oid::int8, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace

@@ -4,11 +4,11 @@ from contextlib import closing
 
 import click
 
-from operations.sessions.copies.copy import Database
-from operations.util.screen import show, step
-from pgha.errors import ClusterError
-from pgha.sql import literal, name_of
-from pgha.text import printable, size
+from pgha.model.errors import ClusterError
+from pgha.model.sql import literal, name_of
+from pgha.model.text import printable, size
+from pgha.operations.sessions.copies.copy import Database
+from pgha.operations.util.screen import show, step
 
 # Until it is complete, a database has this comment, and only superusers can connect to it.
 UNFINISHED = "pgha is restoring this database"

@@ -10,10 +10,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from operations.sessions.copies.copy import Database
-from pgha.procedures.restore import contents
-from pgha.procedures.restore.contents import Entry
-from pgha.sql import array, literal
+from pgha.model.procedures.restore import contents
+from pgha.model.procedures.restore.contents import Entry
+from pgha.model.sql import array, literal
+from pgha.operations.sessions.copies.copy import Database
 
 DUMP = "data/pgha-schema.dump"  # it is removed with the copy
 

@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
-from operations.sessions.copies.copy import Database, sql
-from operations.util.screen import step
-from pgha.sql import array
+from pgha.model.sql import array
+from pgha.operations.sessions.copies.copy import Database, sql
+from pgha.operations.util.screen import step
 
 
 def put_back(copy: Database, live: Database, tables: Sequence[int]) -> int:

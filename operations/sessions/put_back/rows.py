@@ -14,16 +14,16 @@ from typing import Any
 
 import click
 
-from agents.common.wal import format_lsn
-from operations.procedures.restore.source import BackupSource
-from operations.sessions.copies.copy import Database, naming_search_path, restored, sql
-from operations.sessions.put_back import choice, large_objects
-from operations.sessions.put_back.tables import LOCK_TIMEOUT
-from operations.util.screen import ask, step, tell
-from pgha.errors import ClusterError
-from pgha.procedures.restore.targets import Target
-from pgha.sql import array, literal
-from pgha.text import count, printable, table
+from pgha.agents.common.wal import format_lsn
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore.targets import Target
+from pgha.model.sql import array, literal
+from pgha.model.text import count, printable, table
+from pgha.operations.procedures.restore.source import BackupSource
+from pgha.operations.sessions.copies.copy import Database, naming_search_path, restored, sql
+from pgha.operations.sessions.put_back import choice, large_objects
+from pgha.operations.sessions.put_back.tables import LOCK_TIMEOUT
+from pgha.operations.util.screen import ask, step, tell
 
 VERSIONS = "row-versions"  # a folder that stays between both copies
 SHOWN_KEYS, KEYS_PER_QUERY = 5, 50_000

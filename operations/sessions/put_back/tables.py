@@ -7,14 +7,14 @@ from typing import Any
 
 import click
 
-from operations.sessions.copies.copy import Database, naming_search_path, sql
-from operations.sessions.put_back import choice, definitions, large_objects
-from operations.sessions.put_back.definitions import Definitions
-from operations.util.screen import show, step, warn
-from pgha.errors import ClusterError
-from pgha.sql import array, literal
-from pgha.systems.platforms import version_of
-from pgha.text import count, printable, some
+from pgha.model.errors import ClusterError
+from pgha.model.sql import array, literal
+from pgha.model.systems.platforms import version_of
+from pgha.model.text import count, printable, some
+from pgha.operations.sessions.copies.copy import Database, naming_search_path, sql
+from pgha.operations.sessions.put_back import choice, definitions, large_objects
+from pgha.operations.sessions.put_back.definitions import Definitions
+from pgha.operations.util.screen import show, step, warn
 
 # Other sessions wait behind a lock that is not granted yet.
 LOCK_TIMEOUT = "SET LOCAL lock_timeout = '30s'"

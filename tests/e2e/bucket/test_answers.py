@@ -4,11 +4,11 @@ from datetime import timedelta
 
 import pytest
 
-from facts.bucket import HttpsResponse
-from pgha.errors import ClusterError
-from pgha.settings import bucket_requests
-from pgha.settings.stores import AzureStore, S3Store
-from pgha.tls import utc_now
+from pgha.facts.bucket import HttpsResponse
+from pgha.model.errors import ClusterError
+from pgha.model.settings import bucket_requests
+from pgha.model.settings.stores import AzureStore, S3Store
+from pgha.model.tls import utc_now
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.stores import ADDRESS, AZURITE, MINIO, SEAWEEDFS, USER, Store

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from chaos import disks
+from pgha.chaos import disks
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.buckets import BucketCluster

@@ -15,8 +15,8 @@ import psycopg
 import pytest
 import yaml
 
-from pgha import secrets as secret_values
-from pgha.tls import client_certificate, utc_now
+from pgha.model import secrets as secret_values
+from pgha.model.tls import client_certificate, utc_now
 from tests.e2e.support import backups, deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed

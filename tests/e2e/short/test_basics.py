@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from chaos import steps
-from chaos.catalogue import CUT_POWER
+from pgha.chaos import steps
+from pgha.chaos.catalogue import CUT_POWER
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import writing

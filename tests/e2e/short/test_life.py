@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from chaos import invariants, steps
-from chaos.catalogue import CUT_POWER
+from pgha.chaos import invariants, steps
+from pgha.chaos.catalogue import CUT_POWER
 from tests.e2e.support import deadlines, sites, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import writing

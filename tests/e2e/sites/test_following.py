@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from chaos.catalogue import CUT_POWER
+from pgha.chaos.catalogue import CUT_POWER
 from tests.e2e.support import sites
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.sites import BOTH, LYON, PARIS, ready_roles, roles

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from facts.findings import MemberFindings
+from pgha.facts.findings import MemberFindings
 from tests.e2e.support import testbed as bed
 
 

@@ -103,7 +103,7 @@ class Folder:
 
     def kill_when(self, ready: Callable[[], object], *arguments: str) -> None:
         """Start `pgha`, and kill it as soon as the hosts are in some state."""
-        command = [sys.executable, str(bed.ROOT / "pgha_cli"), *arguments]
+        command = [sys.executable, "-m", "pgha", *arguments]
         with subprocess.Popen(command, cwd=self.path, env=self.environment) as process:
             try:
                 bed.wait_until("the state", lambda: ready() or process.poll(), deadlines.DEPLOY)

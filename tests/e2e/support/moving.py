@@ -19,7 +19,7 @@ from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.testbed.hosts import subnet
 
-PGHA = [sys.executable, str(bed.ROOT / "pgha_cli")]
+PGHA = [sys.executable, "-m", "pgha"]
 APT = "apt-get -q update && apt-get -q -y --no-install-recommends install"
 PAUSE_SECONDS = 0.02  # between two writes of a client
 SMALL_SOURCE = f"""set -e; cd /var/lib/postgresql; export PGPORT=5433

@@ -4,7 +4,7 @@ import json
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from agents.findings.model import ARCHIVE, FOLLOW, PROGRAM, RETURN, TAKE_OVER
+from pgha.agents.findings.model import ARCHIVE, FOLLOW, PROGRAM, RETURN, TAKE_OVER
 from tests.e2e.support import testbed as bed
 
 CONFIG, BIN = "/etc/patroni/config.yml", "/usr/lib/postgresql/*/bin"

@@ -4,8 +4,8 @@ import subprocess
 import sys
 from tempfile import TemporaryDirectory
 
-from chaos import steps
-from pgha.tls import PATRONI_CURL
+from pgha.chaos import steps
+from pgha.model.tls import PATRONI_CURL
 from tests.e2e.support import testbed as bed
 
 MODULES = "/usr/lib/python3/dist-packages/patroni"

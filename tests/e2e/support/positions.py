@@ -5,8 +5,8 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
-from chaos.target import TargetError
-from operations.patroni.early_failover import PROGRAM, UNIT
+from pgha.chaos.target import TargetError
+from pgha.operations.patroni.early_failover import PROGRAM, UNIT
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 
@@ -27,7 +27,7 @@ SELECT json_build_object(
 WITH_MODULES = f"""sh -c "$(sed 's/-m agents.early_failover/-/' {PROGRAM})" """
 GATE = """
 import json
-from agents.early_failover import dcs, gate, settings
+from pgha.agents.early_failover import dcs, gate, settings
 own = settings.load()
 end = own.postgres.position()
 counts = bool(end and own.postgres.remembers(end))

@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 import yaml
 
-from operations.monitoring.server import RULES
-from pgha.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
+from pgha.model.metrics import ALERTMANAGER_PORT, PROMETHEUS_PORT
+from pgha.operations.monitoring.server import RULES
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 

@@ -10,10 +10,10 @@ from pathlib import Path
 import psycopg
 import yaml
 
-from chaos import clients, invariants, steps
-from chaos.clients import LoadResult
-from chaos.load import LoadPlan
-from chaos.observations import Probe
+from pgha.chaos import clients, invariants, steps
+from pgha.chaos.clients import LoadResult
+from pgha.chaos.load import LoadPlan
+from pgha.chaos.observations import Probe
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed

@@ -24,8 +24,8 @@ from tests.testbed.hosts import STATE
 
 # What decides about the hosts of a state, beside their image.
 SOURCES = (
-    "*.py", "day2/*.py", "facts/*.py", "group_data/*.py", "inventories/**/*.py",
-    "operations/**/*.py", "pgha/**/*.py", "pgha_cli/**/*.py", "templates/*/*", "agents/**/*.py",
+    "*.py", "day2/*.py", "group_data/*.py", "inventories/**/*.py", "operations/**/*.py",
+    "pgha/**/*.py", "templates/*/*",
 )  # fmt: skip
 BUILDERS = ("states.py", "sites.py", "folder.py", "firewalls.py")
 ONE_NODE = {"PGHA_NODES": "1", "PGHA_SHARED": "1"}

@@ -14,11 +14,11 @@ from typing import Any
 import psycopg
 import yaml
 
-from chaos.target import wait_until
-from pgha.cluster import ETCDCTL
-from pgha.systems.platforms import Platform
-from pgha.systems.versions import Feature
-from pgha.tls import CA_FILE
+from pgha.chaos.target import wait_until
+from pgha.model.cluster import ETCDCTL
+from pgha.model.systems.platforms import Platform
+from pgha.model.systems.versions import Feature
+from pgha.model.tls import CA_FILE
 from tests.e2e.support import deadlines
 from tests.testbed import control
 from tests.testbed.control import POOLED, RO, ROOT, RW

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from pgha.postgres import session
-from pgha.sql import name_of
+from pgha.model.postgres import session
+from pgha.model.sql import name_of
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import WITHOUT_ATTVER
 from tests.support import tripwires

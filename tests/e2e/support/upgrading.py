@@ -10,8 +10,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from chaos import clients, invariants
-from chaos.clients import LoadResult
+from pgha.chaos import clients, invariants
+from pgha.chaos.clients import LoadResult
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
 from tests.testbed import control, system
@@ -56,7 +56,7 @@ def change_settings(**changes: object) -> None:
 def start_pgha(*arguments: str) -> subprocess.Popen[str]:
     """Start the command `pgha`. Its `stdout` has all that it prints."""
     return subprocess.Popen(
-        [sys.executable, str(bed.ROOT / "pgha_cli"), *arguments],
+        [sys.executable, "-m", "pgha", *arguments],
         env={**os.environ, "PGHA_CLUSTER": str(bed.ROOT / control.INVENTORY)},
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
     )  # fmt: skip

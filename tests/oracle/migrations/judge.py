@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 import psycopg
 from psycopg import errors, pq
 
-from pgha.diagnosis.migration.log import READS
-from pgha.diagnosis.migration.report import TOO_LONG, Report
+from pgha.model.diagnosis.migration.log import READS
+from pgha.model.diagnosis.migration.report import TOO_LONG, Report
 from tests.oracle.migrations.cases import FOLDER, Case
 from tests.support import local_copy
 from tests.support.local_postgres import Server

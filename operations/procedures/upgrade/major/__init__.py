@@ -5,7 +5,13 @@ A run can be interrupted at any point. Each step skips what is done, so the next
 
 from dataclasses import replace
 
-from operations import (
+from pgha.model.cluster import Node
+from pgha.model.deploy.record import settings
+from pgha.model.postgres import session
+from pgha.model.procedures.upgrade.major import MajorPlan, at_version
+from pgha.model.secrets import Secrets
+from pgha.model.tasks import command
+from pgha.operations import (
     checks,
     haproxy,
     packages,
@@ -18,20 +24,14 @@ from operations import (
     status,
     unfreeze,
 )
-from operations.patroni import dynamic_config, early_failover, failover_slots
-from operations.pgbackrest import missed, place
-from operations.postgresql import databases
-from operations.procedures.restore import recover
-from operations.procedures.upgrade.major import members, trial, way_back
-from operations.util import selinux
-from operations.util.screen import warn
-from operations.util.wait import wait_for_all
-from pgha.cluster import Node
-from pgha.deploy.record import settings
-from pgha.postgres import session
-from pgha.procedures.upgrade.major import MajorPlan, at_version
-from pgha.secrets import Secrets
-from pgha.tasks import command
+from pgha.operations.patroni import dynamic_config, early_failover, failover_slots
+from pgha.operations.pgbackrest import missed, place
+from pgha.operations.postgresql import databases
+from pgha.operations.procedures.restore import recover
+from pgha.operations.procedures.upgrade.major import members, trial, way_back
+from pgha.operations.util import selinux
+from pgha.operations.util.screen import warn
+from pgha.operations.util.wait import wait_for_all
 
 VERSIONED = ("postgresql_version", "postgresql_packages")
 

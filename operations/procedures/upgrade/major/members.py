@@ -1,6 +1,6 @@
 """Start the members' own scripts of a major upgrade, wait for them, and remove them.
 
-While clients wait, the members need nothing from this run: agents/upgrade/ has their steps.
+While clients wait, the members need nothing from this run: pgha/agents/upgrade/ has their steps.
 """
 
 import re
@@ -8,23 +8,23 @@ import re
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.postgresql import OutdatedExtensions
-from facts.services import LastRun
-from facts.upgrades import MajorProgress
-from operations import Commands, operation, pools, postgresql
-from operations.patroni import wal_directory
-from operations.procedures.upgrade.major import scripts
-from operations.util import files, units
-from operations.util.reading import read
-from operations.util.wait import wait_until
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeState
-from pgha.secrets import Secrets
-from pgha.sql import SHARED
-from pgha.systems.extensions import STATEMENTS
-from pgha.tasks import command
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.postgresql import OutdatedExtensions
+from pgha.facts.services import LastRun
+from pgha.facts.upgrades import MajorProgress
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeState
+from pgha.model.secrets import Secrets
+from pgha.model.sql import SHARED
+from pgha.model.systems.extensions import STATEMENTS
+from pgha.model.tasks import command
+from pgha.operations import Commands, operation, pools, postgresql
+from pgha.operations.patroni import wal_directory
+from pgha.operations.procedures.upgrade.major import scripts
+from pgha.operations.util import files, units
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import wait_until
 
 START = f"systemctl daemon-reload && systemctl enable {UNIT} && sync && systemctl start {UNIT}"
 # The update fails if a user's view depends on the extension, and waits for a transaction that has

@@ -3,24 +3,12 @@
 from collections.abc import Mapping
 from datetime import UTC, datetime
 
-from facts.upgrades import LINKED_WAL, ChangedRows, UpgradableServer
-from operations import packages, preflight, record, run
-from operations.patroni import additions, next_start
-from operations.postgresql import unlogged
-from operations.preflight.confirm import require_confirmation
-from operations.procedures.upgrade import readiness
-from operations.procedures.upgrade.major import trial
-from operations.procedures.upgrade.major.members import progress_of
-from operations.procedures.upgrade.major.way_back import absent, discarded_data
-from operations.util.errors import readable, report_errors
-from operations.util.reading import read
-from operations.util.run_state import once
-from operations.util.screen import confirm
-from pgha.cluster import Node
-from pgha.deploy.record import settings
-from pgha.errors import ClusterError
-from pgha.postgres import session
-from pgha.procedures.upgrade.major import (
+from pgha.facts.upgrades import LINKED_WAL, ChangedRows, UpgradableServer
+from pgha.model.cluster import Node
+from pgha.model.deploy.record import settings
+from pgha.model.errors import ClusterError
+from pgha.model.postgres import session
+from pgha.model.procedures.upgrade.major import (
     COMMITTED,
     MajorPlan,
     UpgradeState,
@@ -28,11 +16,23 @@ from pgha.procedures.upgrade.major import (
     choose_keeper,
     open_plan,
 )
-from pgha.safety import leader
-from pgha.secrets import Secrets
-from pgha.systems import versions
-from pgha.tasks import command, option
-from pgha.text import fields, some
+from pgha.model.safety import leader
+from pgha.model.secrets import Secrets
+from pgha.model.systems import versions
+from pgha.model.tasks import command, option
+from pgha.model.text import fields, some
+from pgha.operations import packages, preflight, record, run
+from pgha.operations.patroni import additions, next_start
+from pgha.operations.postgresql import unlogged
+from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures.upgrade import readiness
+from pgha.operations.procedures.upgrade.major import trial
+from pgha.operations.procedures.upgrade.major.members import progress_of
+from pgha.operations.procedures.upgrade.major.way_back import absent, discarded_data
+from pgha.operations.util.errors import readable, report_errors
+from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import once
+from pgha.operations.util.screen import confirm
 
 # Stopping PostgreSQL and Patroni, starting both, and HAProxy's health checks.
 OTHER_SECONDS = 10

@@ -1,24 +1,24 @@
-"""The files with which the members upgrade themselves (agents/upgrade/)."""
+"""The files with which the members upgrade themselves (pgha/agents/upgrade/)."""
 
 import json
 import shlex
 from dataclasses import asdict
 
-from agents import upgrade
-from agents.upgrade.member import Settings
-from facts.as_owner import AS_OWNER
-from operations.patroni import wal_directory
-from operations.patroni.early_failover import etcd_access
-from operations.patroni.members import PG_REWIND
-from operations.procedures.restore.members import KEYS
-from operations.util import files
-from operations.util.files import Directory, File
-from operations.util.programs import HAS_PYTHON, modules
-from pgha.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
-from pgha.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
-from pgha.secrets import Secrets
-from pgha.systems.platforms import PATRONI_PYTHON
-from pgha.tls import PATRONI_CURL, ServiceIdentity
+from pgha.agents import upgrade
+from pgha.agents.upgrade.member import Settings
+from pgha.facts.as_owner import AS_OWNER
+from pgha.model.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
+from pgha.model.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
+from pgha.model.secrets import Secrets
+from pgha.model.systems.platforms import PATRONI_PYTHON
+from pgha.model.tls import PATRONI_CURL, ServiceIdentity
+from pgha.operations.patroni import wal_directory
+from pgha.operations.patroni.early_failover import etcd_access
+from pgha.operations.patroni.members import PG_REWIND
+from pgha.operations.procedures.restore.members import KEYS
+from pgha.operations.util import files
+from pgha.operations.util.files import Directory, File
+from pgha.operations.util.programs import HAS_PYTHON, modules
 
 PG_UPGRADE, SCRIPT = "/usr/local/bin/pgha-pg-upgrade", "/usr/local/sbin/pgha-upgrade"
 UNIT_FILE, PASSFILE = f"/etc/systemd/system/{UNIT}", "/etc/pgha/upgrade.pgpass"

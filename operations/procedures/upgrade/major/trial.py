@@ -6,22 +6,22 @@ import shlex
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.upgrades import CostlyStatements, UpgradableServer, UpgradeReport
-from operations import Commands, operation, run
-from operations.pgbackrest.repositories import KEEP_RESERVE
-from operations.pgbackrest.restore_test import RESTORE_TEST
-from operations.procedures.upgrade.major import scripts
-from operations.procedures.upgrade.readiness import read_members
-from operations.util import files, units
-from operations.util.errors import readable
-from operations.util.files import File
-from operations.util.reading import read
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.procedures.upgrade import trial_report
-from pgha.procedures.upgrade.trial_report import Report
-from pgha.safety import leader
-from pgha.tasks import command
+from pgha.facts.upgrades import CostlyStatements, UpgradableServer, UpgradeReport
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.upgrade import trial_report
+from pgha.model.procedures.upgrade.trial_report import Report
+from pgha.model.safety import leader
+from pgha.model.tasks import command
+from pgha.operations import Commands, operation, run
+from pgha.operations.pgbackrest.repositories import KEEP_RESERVE
+from pgha.operations.pgbackrest.restore_test import RESTORE_TEST
+from pgha.operations.procedures.upgrade.major import scripts
+from pgha.operations.procedures.upgrade.readiness import read_members
+from pgha.operations.util import files, units
+from pgha.operations.util.errors import readable
+from pgha.operations.util.files import File
+from pgha.operations.util.reading import read
 
 SCRIPT, UNIT = "/usr/local/bin/pgha-test-upgrade", "pgha-test-upgrade"
 

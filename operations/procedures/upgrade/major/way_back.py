@@ -3,23 +3,23 @@
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
-from facts.as_owner import AS_OWNER
-from facts.etcd import EtcdValue
-from facts.patroni import PatroniConfig
-from operations import Commands, operation, run
-from operations.etcd import auth
-from operations.patroni import wal_directory
-from operations.patroni.dynamic_config import patronictl
-from operations.patroni.members import stop_command
-from operations.procedures.restore.members import KEYS
-from operations.procedures.upgrade.major import scripts
-from operations.procedures.upgrade.major.members import progress_of
-from operations.util.reading import read
-from operations.util.wait import retry
-from pgha.cluster import Node
-from pgha.errors import ClusterError
-from pgha.procedures.upgrade.major import COMMITTED, UNIT, WORK, MajorPlan, at_version
-from pgha.tasks import command
+from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.etcd import EtcdValue
+from pgha.facts.patroni import PatroniConfig
+from pgha.model.cluster import Node
+from pgha.model.errors import ClusterError
+from pgha.model.procedures.upgrade.major import COMMITTED, UNIT, WORK, MajorPlan, at_version
+from pgha.model.tasks import command
+from pgha.operations import Commands, operation, run
+from pgha.operations.etcd import auth
+from pgha.operations.patroni import wal_directory
+from pgha.operations.patroni.dynamic_config import patronictl
+from pgha.operations.patroni.members import stop_command
+from pgha.operations.procedures.restore.members import KEYS
+from pgha.operations.procedures.upgrade.major import scripts
+from pgha.operations.procedures.upgrade.major.members import progress_of
+from pgha.operations.util.reading import read
+from pgha.operations.util.wait import retry
 
 
 def discarded_data(node: Node, plan: MajorPlan) -> str:

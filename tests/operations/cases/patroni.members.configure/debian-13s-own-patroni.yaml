@@ -1,4 +1,4 @@
-# Patroni 4.0.7 needs three exceptions: see pgha/systems/versions.py.
+# Patroni 4.0.7 needs three exceptions: see pgha/model/systems/versions.py.
 platform: debian
 facts:
   InstalledPackages: {patroni: 4.0.7-1}

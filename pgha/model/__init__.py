@@ -1,0 +1,1 @@
+"""What the cluster should be: pure Python that never imports pyinfra."""

@@ -1,0 +1,119 @@
+"""Targets of a point-in-time recovery, as `--data target=` describes them."""
+
+import re
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Literal
+
+from pgha.agents.common.wal import LSN, format_lsn, parse_lsn
+from pgha.model.errors import ClusterError
+
+TARGET_HINT = (
+    "The target is latest, a time with its zone (2026-03-01 14:30:00+01:00),"
+    " an LSN (0/3000060), xid:<number>, name:<restore point> or the label of a backup."
+)
+LABEL = re.compile(r"\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?")
+# A transaction in the list of accidents: its number, its timeline, and the LSN to stop before.
+ACCIDENT = re.compile(r"(?:.*\s)?(\d{1,10})-(\d{1,10})-([0-9A-F]{7,16})", re.IGNORECASE)
+# PostgreSQL allows 63 bytes. None of these characters needs quoting inside '...' in a shell.
+RESTORE_POINT = re.compile(r"[A-Za-z0-9_.:@ -]{1,63}")
+
+# Abbreviations in PostgreSQL's log that mean the same everywhere, unlike CST.
+OFFSETS = {
+    "UTC": "+00", "GMT": "+00", "WET": "+00", "WEST": "+01", "CET": "+01", "CEST": "+02",
+    "EET": "+02", "EEST": "+03", "EST": "-05", "EDT": "-04", "PST": "-08", "PDT": "-07",
+}  # fmt: skip
+DATE = re.compile(r"\d{4}-?\d\d-?\d\d(Z|[+-][\d:]+)?")
+
+
+@dataclass(frozen=True)
+class Target:
+    """A recovery target.
+
+    + value: as PostgreSQL's recovery_target_* settings take it
+    + timestamp: of a time, in seconds since the epoch
+    + lsn: of an LSN or an accident, in bytes
+    + timeline: of an accident
+    """
+
+    kind: Literal["latest", "time", "lsn", "xid", "name", "backup", "before"]
+    value: str = ""
+    timestamp: float = 0.0
+    lsn: int = 0
+    timeline: int = 0
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.value}".strip()
+
+    @property
+    def recovery_setting(self) -> str:
+        """The setting that ends recovery at this target; "" to replay all archived WAL."""
+        if self.kind == "latest":
+            return ""
+        if self.kind == "backup":
+            return "recovery_target=immediate"
+        if self.kind == "before":
+            return f"recovery_target_lsn='{format_lsn(self.lsn)}'"
+        return f"recovery_target_{self.kind}='{self.value}'"
+
+    @property
+    def inclusive(self) -> str:
+        """The value of recovery_target_inclusive."""
+        return "off" if self.kind == "before" else "on"
+
+
+def accident_id(xid: int, timeline: int, lsn: int) -> str:
+    return f"{xid}-{timeline}-{lsn:X}"
+
+
+def parse_target(text: str) -> Target:
+    """Return the target that `--data target=` describes; raises ClusterError if it is not one."""
+    text = text.strip()
+    if text == "latest":
+        return Target("latest")
+    if LABEL.fullmatch(text):
+        return Target("backup", text)
+    if LSN.fullmatch(text):
+        return Target("lsn", text.upper(), lsn=parse_lsn(text))
+    kind, _, value = text.partition(":")
+    # PostgreSQL ignores the upper half of 64 bits, which pg_current_xact_id() prints.
+    if kind == "xid" and re.fullmatch(r"[1-9]\d{0,19}", value) and int(value) < 1 << 64:
+        return Target("xid", value)
+    if kind == "name" and RESTORE_POINT.fullmatch(value):
+        return Target("name", value)
+    return _parse_accident(value) if kind == "before" else parse_time(text)
+
+
+def _parse_accident(text: str) -> Target:
+    """Return the target for a line of `pgha accidents`, or for its last column."""
+    if not (match := ACCIDENT.fullmatch(text)):
+        raise ClusterError(
+            f"{text!r} is not a transaction of `pgha accidents`",
+            "Copy the whole last column of its line, such as 7341-2-3E54DA8.",
+        )
+    timeline, lsn = int(match[2]), int(match[3], 16)
+    return Target("before", accident_id(int(match[1]), timeline, lsn), lsn=lsn, timeline=timeline)
+
+
+def parse_time(text: str) -> Target:
+    moment, _, zone = text.rpartition(" ")
+    if zone in OFFSETS:
+        text, zone = moment + OFFSETS[zone], ""
+    try:
+        time = datetime.fromisoformat(moment if zone.isalpha() else text)
+        in_utc = time.astimezone(UTC)
+    except (ValueError, OverflowError):
+        raise ClusterError(f"{text!r} is not a recovery target", TARGET_HINT) from None
+    if DATE.fullmatch(text):
+        raise ClusterError(
+            f"{text} has no time of day",
+            f"Add it with its time zone, such as {time:%Y-%m-%d} 14:30:00+01:00.",
+        )
+    if zone.isalpha():
+        raise ClusterError(
+            f"the time zone {zone} is ambiguous",
+            f"Replace it with the offset from UTC: {moment}+00:00 is UTC.",
+        )
+    if time.tzinfo is None:
+        raise ClusterError(f"{text} has no time zone", f"Add one: {text}+00:00 is UTC.")
+    return Target("time", f"{in_utc:%Y-%m-%d %H:%M:%S.%f+00}", timestamp=time.timestamp())

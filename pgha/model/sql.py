@@ -1,0 +1,45 @@
+"""SQL statements, and the quoting of names and text in them."""
+
+import re
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from pgha.model.text import printable
+
+# Where statements run that concern no single database.
+SHARED = "postgres"
+# The names of what an import creates for itself begin with this.
+IMPORT_PREFIX = "pgha_import_"
+DRILL_TABLE = "pgha_drill"
+
+
+class Statement(NamedTuple):
+    """SQL, and the database to run it in.
+
+    + summary: what long SQL does
+    """
+
+    database: str
+    sql: str
+    summary: str = ""
+
+    @property
+    def text(self) -> str:
+        """The summary, or the statement without the password."""
+        place = "" if self.database == SHARED else f"{self.database}: "
+        text = self.summary or re.sub(r"(PASSWORD) '[^']*'", r"\1 '…'", self.sql)
+        return printable(place + text)
+
+
+def name_of(name: str) -> str:
+    quoted = name.replace('"', '""')
+    return f'"{quoted}"'
+
+
+def literal(text: str) -> str:
+    quoted = text.replace("'", "''")
+    return f"'{quoted}'"
+
+
+def array(values: Iterable[object], kind: str = "text") -> str:
+    return f"ARRAY[{', '.join(literal(str(value)) for value in values)}]::{kind}[]"
