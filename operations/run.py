@@ -17,14 +17,13 @@ from pyinfra import host, inventory, state
 from pyinfra.api import Inventory
 
 from pgha import PROJECT
-from pgha.model import secrets
 from pgha.model import tasks as table
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.hosts import GROUPS, Host
 from pgha.model.inventory import user_files
 from pgha.model.inventory.names import check_data_names
-from pgha.model.inventory.validation import is_option, read_options
+from pgha.model.inventory.validation import read_options
 from pgha.model.settings import TEXT_NAMES
 from pgha.model.settings.options import Options
 from pgha.model.tasks import ANY, TASKS, Task, command, of_script
@@ -39,12 +38,6 @@ DEPLOY = str(PROJECT / "deploy.py")
 SCRIPTS = (Path(DEPLOY), PROJECT / "verify.py", *PROJECT.glob("day2/*.py"))
 INTERRUPTED = 130  # the exit status after Ctrl-C
 OPTIONS = {*Options.model_fields}
-LASTING = {"restarts", "max_transaction_seconds"}  # no project would use these for its own text
-# The values of these options are names, such as those of hosts or passwords.
-NAMING = {
-    "phases", "replaced_hosts", "new_data", "drop", "rotate", "candidate", "secrets", "role",
-    "secret", "confirm", "reboot_host", "repository", "database",
-}  # fmt: skip
 
 # The phases in their order, and the groups whose hosts take part in each.
 PHASES = {
@@ -227,41 +220,13 @@ def settings_folders() -> list[Path]:
 
 @report_errors()
 def options() -> Options:
-    """Return the options that `--data`, a script or the settings give to this run."""
-    data = {name: host.data.get(name) for name in OPTIONS}
-    if not tasks():  # a user's copy of one of our scripts, which may need any option
-        valid = {name for name in OPTIONS if is_option(name, data[name]) or name in _data()}
-        return read_options({name: data[name] for name in valid})
-    usable = {name for each in tasks() for name in each.options.split()}
-    values = {name: data[name] for name in usable if _is_meant(name, data[name])}
+    """Return the options that `--data` or one of our scripts gives to this run."""
+    values = dict(inventory.get_override_data())
     if not table.own_script or len(tasks()) > 1:
-        values |= host.get_deploy_data()  # of `local.include` in one of our scripts
-    values |= inventory.get_override_data()
+        values = host.get_deploy_data() | values  # of `local.include` in one of our scripts
+    usable = {name for each in tasks() for name in each.options.split()}
     names = usable if table.own_script else OPTIONS
     return read_options({name: values.get(name) for name in names})
-
-
-def _is_meant(name: str, value: object) -> bool:
-    """Return whether data is an option. A project may use the same word, such as `repository`."""
-    if value is None or name in _data():
-        return False
-    if is_option(name, value):
-        return name not in NAMING or _names_something(str(value))
-    if name in LASTING and isinstance(value, str | bool):  # the message must not show the value
-        hint = f"Use {Options.model_fields[name].description}."
-        raise ClusterError(f"the setting {name} has an invalid value", hint)
-    return False
-
-
-def _names_something(text: str) -> bool:
-    """Return whether a text has the name of a part of the cluster, even a misspelled one."""
-    own = cluster()
-    names = ["all", own.general.name, *PHASES, *secrets.NAMES]
-    names += [*own.postgresql.roles, *own.postgresql.databases]
-    names += [each.name for each in own.hosts]
-    names += [each.name for each in own.pgbackrest.all_repositories]
-    words = text.replace(",", " ").split()
-    return any(difflib.get_close_matches(word, names, cutoff=0.8) for word in words)
 
 
 # --- the hosts --------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ from pgha.facts.together import Request
 from pgha.facts.unfinished import OpenImports, Unfinished
 from pgha.model.cluster import SSH_PORT, Node
 from pgha.model.errors import ClusterError
-from pgha.model.hosts import GROUPS, Host
+from pgha.model.hosts import Host
 from pgha.model.procedures import states
 from pgha.model.procedures.states import Condition
 from pgha.model.safety import PatroniMember, leader
@@ -60,7 +60,6 @@ def enter(more: More = lambda _: (), leaving: Sequence[Host] = ()) -> Node:
     + more: facts to read in the same command, so that `read` has them
     + leaving: hosts of this run that the cluster no longer has
     """
-    _require_member(leaving)
     _pass(more, leaving, drops_unfit=False)
     return survey().nodes[host.name]
 
@@ -69,16 +68,6 @@ def enter_if_fit(more: More = lambda _: ()) -> Node | None:
     """Return this host. If it cannot be a node, continue with the other hosts."""
     _pass(more, (), drops_unfit=True)
     return survey().nodes.get(host.name)
-
-
-@report_errors()
-def _require_member(leaving: Sequence[Host]) -> None:
-    """Refuse a user's copy of a script for a host outside the cluster. Ours leave those out."""
-    if all(each.name != host.name for each in (*run.cluster().hosts, *leaving)):
-        raise ClusterError(
-            f"{host.name} is in none of the groups {', '.join(GROUPS)}",
-            "Leave it out with --exclude, or call deploy_cluster(): see docs/pyinfra.md.",
-        )
 
 
 @once

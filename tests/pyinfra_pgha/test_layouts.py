@@ -139,13 +139,11 @@ def test_another_module_can_have_the_line_for_config_py(project):
 
 
 @pytest.mark.parametrize("words", ["pyinfra inventory.py deploy.py -y", "pgha deploy -y"])
-def test_the_settings_can_have_options(project, words):
+def test_only_the_command_line_has_options(project, words):
     project.write("deploy.py", HEAD + CALL)
-    project.write("group_data/all.py", "phases = 'firewall,sytem'")
-    assert_refused(project.run(*words.split()), "Did you mean system?")
-    project.write("group_data/all.py", "rotate = 'app'")
+    project.write("group_data/all.py", "rotate = 'app'\nphases = 'firewall,sytem'")
     assert_deployed(project.run(*words.split()))
-    assert store.read_file(project.path / "secrets.yml").role("app") != PASSWORD
+    assert store.read_file(project.path / "secrets.yml").role("app") == PASSWORD
 
 
 def test_a_failure_of_config_py_does_not_matter_to_files_that_import_nothing(tmp_path):
@@ -271,13 +269,6 @@ def test_a_misspelling_is_caught(project, file, line, hint):
     before = (project.path / file).read_text() if file == "inventory.py" else ""
     project.write(file, before + line)
     assert_refused(project.pyinfra(CALL), f"Did you mean {hint}")
-
-
-def test_a_misspelt_value_of_a_lasting_option_is_caught(project):
-    project.write("group_data/all.py", "restarts = 'sk_live_X'")
-    run = project.pyinfra(CALL)
-    assert_refused(run, "the setting restarts has an invalid value")
-    assert "sk_live_X" not in run.output
 
 
 def test_a_project_may_have_a_function_of_the_same_name(project):

@@ -84,14 +84,6 @@ def read_options(data: Mapping[str, Any]) -> Options:
         raise _cluster_error(Options, error) from None
 
 
-def is_option(name: str, value: object) -> bool:
-    """Return whether an option can have a value. Otherwise, that is the user's own data."""
-    try:
-        return value is not None and bool(Options.model_validate({name: value}))
-    except ValidationError:
-        return False
-
-
 # --- settings ---------------------------------------------------------------------------------
 
 

@@ -2,7 +2,7 @@
 
 from typing import Literal, Self
 
-from pydantic import ConfigDict, Field, model_validator
+from pydantic import Field, model_validator
 
 from pgha.model.errors import ClusterError
 from pgha.model.settings.types import Component
@@ -15,9 +15,6 @@ class Options(Component, prefix=""):
     + title: what it does, in the help of `pgha`
     + description: its values, in errors
     """
-
-    # An option in group_data may be a number, such as target = 20260301.
-    model_config = ConfigDict(coerce_numbers_to_str=True)
 
     # deploy.py
     phases: str | None = Field(
