@@ -13,7 +13,8 @@ if "pgha" not in sys.modules and package.exists():
     sys.modules["pgha"] = util.module_from_spec(spec)  # type: ignore[arg-type]
     spec.loader.exec_module(sys.modules["pgha"])  # type: ignore[union-attr]
 
-if context := click.get_current_context(silent=True):
+context = click.get_current_context(silent=True)
+if context and "operations" in context.params:  # pyinfra's own command
     from pgha.operations import startup
 
     startup.begin(context)

@@ -3,13 +3,11 @@
 These steps get the values of operations/clients.py. Only a deploy of the project runs them.
 """
 
-from pathlib import Path
-
 from pgha.facts.tls import TrustedServers
 from pgha.model import tasks
 from pgha.model.cluster import Cluster, Node
 from pgha.model.deploy.record import settings
-from pgha.model.inventory import project_files
+from pgha.model.inventory import project_folder
 from pgha.operations import record, run
 from pgha.operations.secrets import load_secrets, secrets_to_deploy
 from pgha.operations.tls import company
@@ -17,8 +15,8 @@ from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import per_run
 
 REMINDER = (
-    "The steps in your deploy.py have not run, so they may have left an old connection_url() or\n"
-    "ca_certificate() on your hosts. To update these, run `pgha deploy`."
+    "If your deploy.py uses connection_url() or ca_certificate(), run `pgha deploy` to give your\n"
+    "hosts the new values."
 )
 CLIENT_SETTINGS = (
     "cluster_standby",
@@ -54,7 +52,7 @@ def remind(cluster: Cluster, has_lost_proxy: bool = False) -> None:
 
 
 def _are_left_out() -> bool:
-    return not tasks.own_script and project_files.may_connect_clients(Path.cwd())
+    return not tasks.own_script and project_folder.configures_pgha()
 
 
 def _has_new_secrets() -> bool:

@@ -21,7 +21,7 @@ from pgha.model import tasks as table
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.hosts import GROUPS, Host
-from pgha.model.inventory import user_files
+from pgha.model.inventory import project_folder, user_files
 from pgha.model.inventory.names import check_data_names
 from pgha.model.inventory.validation import read_options
 from pgha.model.settings import TEXT_NAMES
@@ -207,6 +207,12 @@ def inventory_file() -> Path:
 def inventory_directory() -> Path:
     """Return the directory of the inventory file; the secrets file lies there by default."""
     return inventory_file().parent
+
+
+def is_in_project() -> bool:
+    """Return whether pyinfra could deploy here. Unlike `pgha`, it needs a config.py for that."""
+    is_checkout = project_folder.is_checkout(Path(state.cwd or ""))
+    return not table.has_own_commands or is_checkout or project_folder.configures_pgha()
 
 
 def settings_folders() -> list[Path]:

@@ -22,8 +22,11 @@ FOR_PGHA = f"{__name__}.deploy"
 _contexts: list[click.Context] = []
 
 
-def configure(context: click.Context) -> None:
-    """Prepare a run of pyinfra for a call of pgha."""
+def configure(context: click.Context, has_own_steps: bool = True) -> None:
+    """Prepare a run of pyinfra for a call of pgha.
+
+    + has_own_steps: the drift check includes the project's deploy.py
+    """
     _contexts.append(context)
     words = context.params["operations"]
     if "." not in words[0]:  # such as exec
@@ -32,7 +35,7 @@ def configure(context: click.Context) -> None:
     ours = [path for path in scripts if path.resolve().parent in (PROJECT, PROJECT / "day2")]
     calling = [str(path) for path in scripts if path not in ours and _has_plain_call(path)]
     is_drift = any(path.name == "drift.py" for path in ours)
-    if words[0] == FOR_PGHA or (is_drift and Path("deploy.py").is_file()):
+    if words[0] == FOR_PGHA or (is_drift and has_own_steps and Path("deploy.py").is_file()):
         calling.append("deploy.py")
     from pgha.model import tasks
 

@@ -20,6 +20,11 @@ def create(folder: Path) -> Config:
     return config
 
 
+def take_over(config: Config) -> None:
+    """Give the configuration of a run from `create` to the one that pyinfra's command has begun."""
+    vars(ctx_config.get()).update(vars(config))
+
+
 def load(path: Path) -> None:
     ctx_inventory.set(read_inventory(path, Path(state.cwd or "")))
     state.init(ctx_inventory.get(), ctx_config.get())

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from pyinfra import inventory
+from pyinfra import inventory, state
 
 from pgha.facts.host import HostHardware
 from pgha.facts.record import HostRecord
@@ -11,7 +11,6 @@ from pgha.model.cluster import Node
 from pgha.model.deploy import record
 from pgha.model.deploy.record import MOVE_HINT, Record
 from pgha.model.errors import ClusterError
-from pgha.model.inventory import project_files, project_folder
 from pgha.model.secrets import Secrets, store
 from pgha.model.settings import EFFECTS
 from pgha.model.systems.sizing import Hardware, settled, smallest
@@ -47,6 +46,11 @@ def refuse(node: Node, secrets: Secrets, own: Record) -> None:
         membership.refuse_missing(node)
     # A new host has no record, but has to fit the others.
     known = own if own.settings else record_of_another_host(node)
+    if not known.settings and run.task().writes_settings and not run.is_in_project():
+        raise ClusterError(
+            f"cannot set up a cluster in {state.cwd}: it has no config.py for pgha",
+            "Run this in the project's folder. If that is this one, run `pgha new .` first.",
+        )
     _require_settings(node, known)
     record.check(known, record.declared(node.cluster, node.host, secrets))
 
@@ -71,36 +75,21 @@ def _require_settings(node: Node, applied: Record) -> None:
     # A change of roles needs only the cluster's name to be right, and must work during an outage.
     if not lost or not (run.task().writes_settings or "cluster_name" in lost):
         return
-    _refuse_unread_settings(lost)
     folders = run.settings_folders()
     has_files = any(each.is_file() or any(each.glob("*.py")) for each in folders)
-    if not has_files or given.isdisjoint({*EFFECTS, *store.SETTINGS}):
+    if not folders:
         cause = "pyinfra reads group_data/ only for an inventory that is a file"
-        if folders:
-            cause = f"there are no settings in {listed([*map(str, folders)])}"
-        raise ClusterError(
-            f"the cluster was deployed with other values of {some(lost)}, but {cause}",
-            "Run this in the project's folder, and with an inventory file. To return to a default,"
-            " set that value.",
-        )
-
-
-def _refuse_unread_settings(lost: list[str]) -> None:
-    """Refuse to drop settings that a run in the folder of a project above may have applied."""
-    file = run.inventory_file()
-    if not file.suffix:
+    elif not has_files or given.isdisjoint({*EFFECTS, *store.SETTINGS}):
+        cause = f"there are no settings in {listed([*map(str, folders)])}"
+    elif not run.is_in_project():
+        cause = f"{state.cwd} has no config.py for pgha"
+    else:
         return
-    folder = project_folder.unread_settings(file)
-    if folder is None or folder.resolve() in run.settings_folders():
-        return
-    text = "\n".join(map(project_files.text_of, folder.glob("*.py")))
-    if names := some(name for name in lost if name in text):
-        raise ClusterError(
-            f"the cluster was deployed with other values of {names}, but this run has not read"
-            f" {folder}",
-            'If the settings there apply, see "Where pgha runs" in docs/pyinfra.md. To return to a'
-            " default, set that value.",
-        )
+    raise ClusterError(
+        f"the cluster was deployed with other values of {some(lost)}, but {cause}",
+        "Run this in the project's folder, and with an inventory file. To return to a default,"
+        " set that value.",
+    )
 
 
 def _refuse_new_name(node: Node, own: Record) -> None:

@@ -14,7 +14,7 @@ from typing import Any, NoReturn, TypeAlias
 
 import click
 import gevent
-from pyinfra import inventory, logger
+from pyinfra import config, inventory, logger
 from pyinfra.api.connect import connect_all, disconnect_all
 from pyinfra.context import ctx_host, ctx_state
 
@@ -22,7 +22,6 @@ from pgha.facts import MARK, own_output
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.hosts import Host
-from pgha.model.inventory import project_folder
 from pgha.model.safety import leader
 from pgha.model.tasks import ANY
 from pgha.model.tls import PATRONI_CURL
@@ -45,10 +44,10 @@ _without_sudo: set[str] = set()
 
 
 def enter(path: Path, task: str, confirms: bool) -> Cluster:
-    """Return the cluster of an inventory, if a task may begin."""
+    """Return the cluster of an inventory, if a task may begin. Call `runs.create` first."""
     os.environ["PYINFRA_PROGRESS"] = "off"
     screen = Screen(sys.stderr, confirms)
-    connection.configure(runs.create(project_folder.of(path)))
+    connection.configure(config)
     # `pgha` reports an interruption itself, so gevent must print no traceback.
     gevent.get_hub().NOT_ERROR += (KeyboardInterrupt,)
     run.start({"inventory": str(path), "task": task})

@@ -17,11 +17,10 @@ from pyinfra.api.exceptions import PyinfraError
 from pyinfra.context import ctx_inventory
 from typing_extensions import override
 
-from pgha.cli import ending, folder, log, scripts
+from pgha.cli import ending, folder, log, project_config, scripts
 from pgha.model.cluster import Cluster
 from pgha.model.deploy import record
 from pgha.model.errors import ClusterError
-from pgha.model.inventory import project_folder
 from pgha.model.settings.options import Options
 from pgha.model.tasks import ANY, TASKS
 from pgha.operations import sessions
@@ -184,10 +183,7 @@ def backup_options(function: F) -> F:
 
 def inventory() -> Path:
     """Return the inventory of the cluster that this command is about."""
-    path = folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
-    # As in pyinfra, it may import the modules of its project.
-    sys.path += [str(project_folder.of(path)), str(path.parent)]
-    return path
+    return folder.find_inventory(click.get_current_context().meta.get("pgha.cluster"))
 
 
 def program() -> str:
@@ -204,7 +200,7 @@ def enter(task: str, confirms: bool = False, **data: object) -> Cluster:
     if TASKS[task].runs_in != ANY:  # the others, such as psql, print all that their program does
         with suppress(OSError):  # a full disk here must not prevent a backup
             log.start(inventory(), task)
-    folder.prepare_environment(inventory())
+    project_config.load(inventory())
     cluster = sessions.enter(inventory(), task, confirms)
     ctx_inventory.get().get_override_data().update(data)
     return cluster

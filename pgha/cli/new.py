@@ -11,7 +11,6 @@ import click
 
 from pgha.cli import new_bucket
 from pgha.model.errors import ClusterError
-from pgha.model.inventory import project_files
 from pgha.model.inventory.examples import BACKUP, CLUSTER, DATABASE, HAPROXY
 from pgha.model.settings.literals import wrapped
 from pgha.operations.util import files
@@ -77,12 +76,10 @@ def _is_complete(folder: Path, target: str) -> bool:
     path = folder / target
     text = path.read_text(errors="replace") if path.is_file() else ""
     match target:
-        case "deploy.py":
-            return path.is_file() and (
-                project_files.imports_call(path) or project_files.is_configured(folder)
-            )
+        case "deploy.py":  # with the line in config.py, it may make the call in any way
+            return path.is_file() and ("pyinfra_pgha" in text or _is_complete(folder, "config.py"))
         case "config.py":
-            return project_files.is_configured(folder)
+            return "pyinfra_pgha" in text
         case ".gitignore":
             return path.is_file()  # pgha adds each private file when it writes it
         case "inventory.py":

@@ -14,10 +14,10 @@ import click
 from pyinfra import logger
 
 from pgha import PACKAGE, PROJECT, project
-from pgha.cli import ending, folder, log
+from pgha.cli import ending, log, project_config
 from pgha.model import tasks
 from pgha.model.errors import ClusterError
-from pgha.model.inventory import project_files, project_folder, user_files
+from pgha.model.inventory import project_folder, user_files
 from pgha.operations.internals import command
 from pgha.operations.internals.log import LastErrors
 from pgha.operations.util.errors import original
@@ -50,10 +50,11 @@ def run(
     if verbose:
         words = ["pyinfra", os.path.relpath(inventory), script, *start, *arguments, *given]
         click.echo(shlex.join(words), err=True)
-    files = _script_and_config(inventory, script, has_own_steps)
+    loaded = project_config.load(inventory)
+    files = [_script(loaded, script, has_own_steps), f"--config={PACKAGE / 'cli' / 'config.py'}"]
     terminal = Screen(sys.stderr, confirms)
     file = log.create(inventory, Path(script).stem)
-    os.chdir(project_folder.of(inventory))
+    os.chdir(loaded.folder)
     logger.addHandler(LastErrors())
     error, status = None, 0
     with redirect_stderr(file):
@@ -72,41 +73,21 @@ def run(
     sys.exit(status)
 
 
-def _script_and_config(inventory: Path, script: str, has_own_steps: bool) -> list[str]:
-    """Return pyinfra's arguments for both. By default, it reads the project's config.py."""
-    root = project_folder.of(inventory)
-    unread = project_folder.unread_settings(inventory)
-    if script in WITH_OWN_STEPS and unread and unread.is_dir():
-        hint = 'See "Where pgha runs" in docs/pyinfra.md.'
-        tell(f"Warning: pgha runs in {root}, so it does not read {unread}. {hint}")
-    if has_own_steps and script in WITH_OWN_STEPS and _is_project(root):
-        folder.forget_modules()
-        return [project.FOR_PGHA if script == "deploy.py" else str(PROJECT / script)]
-    if not folder.prepare_environment(inventory) and tasks.of_script(script, {}).writes_settings:
+def _script(loaded: project_config.Loaded, script: str, has_own_steps: bool) -> str:
+    """Return what pyinfra runs: one of our scripts, or the project's deploy.py."""
+    if loaded.has_failed and tasks.of_script(script, {}).writes_settings:
         raise ClusterError(
-            f"{root / 'config.py'} has failed, and the settings may depend on it",
+            f"{loaded.folder / 'config.py'} has failed, and the settings may depend on it",
             "Correct the error above. This command would write the settings to the hosts.",
         )
-    return [str(PROJECT / script), f"--config={PROJECT / 'config.py'}"]
-
-
-def _is_project(root: Path) -> bool:
-    """Return whether a folder has a deploy.py that may call pgha; refuse one without config.py."""
-    script = root / "deploy.py"
-    if not script.is_file() or project_files.is_checkout(root):
-        return False
-    user_files.check_file(script)
-    is_configured = project_files.is_configured(root)
-    if not (
-        project_files.imports_call(script) or (is_configured and project_files.may_call(script))
-    ):
-        cause = "does not call deploy_cluster()" if is_configured else "has no config.py for pgha"
-        click.echo(f"{script} {cause}, so it is left out", err=True)
-        return False
-    user_files.check_file(root / "config.py")
-    if not is_configured:
-        raise click.ClickException(project.NO_CONFIGURATION)
-    return True
+    own, ours = loaded.folder / "deploy.py", PROJECT / script
+    has_script = own.is_file() and not project_folder.is_checkout(loaded.folder)
+    if has_own_steps and has_script and script in WITH_OWN_STEPS:
+        if project_folder.configures_pgha():
+            user_files.check_file(own)
+            return project.FOR_PGHA if script == "deploy.py" else str(ours)
+        tell(f"{own} is left out: config.py does not import pyinfra_pgha.configure")
+    return str(ours)
 
 
 def _cause(error: click.ClickException) -> ClusterError:

@@ -10,6 +10,7 @@ from pathlib import Path
 import pyinfra_cli  # noqa: F401  # gevent has to patch Python's modules before others use them
 from pyinfra.api.exceptions import PyinfraError
 
+from pgha.cli import project_config
 from pgha.cli.folder import find_inventory
 from pgha.model.cluster import Cluster
 from pgha.model.errors import ClusterError
@@ -34,6 +35,7 @@ def main(given: str = "", answer: str = "") -> int:
     if not given:
         raise ClusterError("INVENTORY is missing", "Run make acceptance INVENTORY=path/to/folder.")
     inventory = find_inventory(given)
+    project_config.load(inventory)
     cluster = sessions.enter(inventory, "logs", confirms=False)
     hosts.require_empty(cluster)
     confirm(cluster, answer)

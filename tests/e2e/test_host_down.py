@@ -141,7 +141,7 @@ def refusal(outage: Outage, name: str) -> str:
 
 def wait_until_settled(outage: Outage, name: str) -> None:
     """Remove what commands write beside the inventory, and wait until the members are healthy."""
-    subprocess.run(["rm", "-rf", "app.key", "app.crt", "prometheus"], cwd=bed.ROOT / "inventories")
+    subprocess.run(["rm", "-rf", "app.key", "app.crt", "prometheus"], cwd=bed.ROOT)
     if name == "destroy" or (outage.given.state != NONE and name != "failover"):
         return
     replicas = len({*bed.NODES} - {outage.host}) - 1

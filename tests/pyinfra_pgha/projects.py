@@ -67,7 +67,7 @@ class Project:
 
     def start(self, *words: str, typed: str = "", **state) -> Run:
         """Run `pyinfra` or `pgha` in a process of its own, which has imported nothing yet."""
-        environment = self.environment(**state) | {"PYTHONPATH": str(ROOT)}
+        environment = self.environment(**state)
         done = subprocess.run(
             [sys.executable, "-P", "-m", *words],
             cwd=self.path,

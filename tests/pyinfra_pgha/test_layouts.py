@@ -2,11 +2,11 @@
 
 import pytest
 
-from pgha.cli import folder
-from pgha.model.inventory import project_files, project_folder
 from pgha.model.secrets import store
 from tests.pyinfra_pgha.projects import APP, CALL, CONFIG_LINE, HEAD, PASSWORD, assert_refused
+from tests.support import command_line
 from tests.support.clusters import ROOT
+from tests.support.scripts import Run
 
 pytestmark = pytest.mark.slow
 QUICK = "phases=firewall"
@@ -18,9 +18,10 @@ def assert_deployed(run):
 
 
 def move_inventory(project, path):
-    (project.path / path).parent.mkdir(parents=True, exist_ok=True)
-    (project.path / "inventory.py").rename(project.path / path)
-    (project.path / "secrets.yml").rename((project.path / path).with_name("secrets.yml"))
+    target = project.path / path
+    target.parent.mkdir(parents=True, exist_ok=True)
+    (project.path / "inventory.py").rename(target)
+    (project.path / "secrets.yml").rename(store.source({}, {}, target.parent, target.stem).path)
 
 
 # --- the same settings ------------------------------------------------------------------------
@@ -40,6 +41,9 @@ def test_pgha_reads_the_settings_and_the_script_that_pyinfra_reads(project, inve
     for name in others:
         project.write(name, "shop_port = 80\nprint('read', __file__)")
     project.write("deploy.py", HEAD + CALL + APP)
+    # None of this may matter.
+    project.path.chmod(0o777)
+    (project.path / inventory).with_name(".git").touch()
 
     def read(run):
         assert run.code == 0, run.output
@@ -52,68 +56,56 @@ def test_pgha_reads_the_settings_and_the_script_that_pyinfra_reads(project, inve
     assert ":5555/" in (project.path / "env").read_text()
 
 
-def test_an_inventory_in_a_subfolder_can_import_a_file_beside_it(project):
-    move_inventory(project, "inventories/production.py")
-    project.write("inventories/common.py", "")
-    inventory = project.path / "inventories/production.py"
-    inventory.write_text(f"{inventory.read_text()}import common as _common\n")
-    run = project.run("pgha", "-c", "inventories/production.py", "password", "app")
-    assert (run.code, run.stdout.strip()) == (0, PASSWORD), run.stderr
-
-
-def test_the_search_for_the_project_ends_with_the_repository(tmp_path):
-    inventory = tmp_path / "repository/inventories/production.py"
-    inventory.parent.mkdir(parents=True)
-    (tmp_path / "config.py").write_text(CONFIG_LINE)
-    assert project_folder.of(inventory) == tmp_path
-    (tmp_path / "repository/.git").mkdir()
-    assert project_folder.of(inventory) == inventory.parent
-
-
-@pytest.mark.parametrize("sign", ["inventory.py", "wiki/.gitignore"])
-def test_the_folder_of_an_earlier_release_is_no_part_of_the_project_above(tmp_path, sign):
-    (tmp_path / "wiki/group_data").mkdir(parents=True)
-    (tmp_path / "config.py").write_text(CONFIG_LINE)
-    (tmp_path / sign).touch()
-    assert project_folder.of(tmp_path / "wiki/inventory.py") == tmp_path / "wiki"
+def test_a_linked_inventory_is_one_cluster(project):
+    project.write("group_data/production.py", "haproxy_rw_port = 5555")
+    (project.path / "inventory.py").rename(project.path / "production.py")
+    (project.path / "inventory.py").symlink_to("production.py")
+    assert_deployed(project.pyinfra(CALL + APP))
+    by_pyinfra = (project.path / "env").read_text()
+    assert_deployed(project.pgha(CALL + APP, "deploy", "-y"))
+    assert (project.path / "env").read_text() == by_pyinfra
 
 
 @pytest.fixture
 def nested(project):
-    """A cluster's folder that may or may not need the settings of the project above it."""
+    """A cluster's folder in a project that has settings, too."""
     move_inventory(project, "staging/inventory.py")
-    project.write("inventory.py", (project.path / "staging/inventory.py").read_text())
+    project.write("deploy.py", HEAD + CALL)
     project.write("group_data/all.py", f"{SETTINGS}print('read the root')")
     project.write("staging/group_data/all.py", "cluster_name = 'pgha'")
     return project
 
 
-def test_a_nested_folder_keeps_its_own_settings(nested):
-    run = nested.pgha(CALL, "-c", "staging", "deploy", "-y", f"--{QUICK}")
-    assert (run.code, "read the root" in run.stdout) == (0, False), run.output
+@pytest.mark.parametrize("name", ["staging", "staging/inventory.py"])
+def test_only_a_project_of_its_own_does_without_the_settings_above(nested, name):
+    for reads_root in (True, False):
+        run = nested.run("pgha", "-c", name, "deploy", "-y", f"--{QUICK}")
+        assert (run.code, "read the root" in run.stdout) == (0, reads_root), run.output
+        nested.write("staging/config.py", CONFIG_LINE)
+        nested.write("staging/deploy.py", HEAD + CALL)
 
 
-def test_a_nested_folder_does_not_drop_the_settings_of_the_project_above(nested):
+@pytest.mark.parametrize(("folder", "name"), [("staging", "."), ("templates", "../staging")])
+def test_a_run_in_another_folder_does_not_drop_the_settings_of_the_project(nested, folder, name):
+    def pgha(*words):
+        words, place = ("-c", name, *words), nested.path / folder
+        return Run(*command_line.run(words, nested.environment(), "pgha", place))
+
+    nested.write("staging/config.py", "DEBUG = True")  # of something else
     nested.deployed_with(haproxy_rw_port=5555)
-    words = ("deploy", "-y", f"--{QUICK}")
-    run = nested.pgha(CALL, "-c", "staging", *words)
-    assert_refused(run, f"this run has not read {nested.path}/group_data")
-    for others in (["status"], ["switchover", "-y"]):
-        assert nested.pgha(CALL, "-c", "staging", *others).code == 0
-    (nested.path / "staging/inventory.py").rename(nested.path / "staging/staging.py")
-    run = nested.pgha(CALL, "-c", "staging/staging.py", *words)
-    assert (run.code, "read the root" in run.stdout) == (0, True), run.output
+    assert_refused(pgha("deploy", "-y"), "staging has no config.py")
+    assert pgha("switchover", "-y").code == 0
+    inventory = nested.path / "staging/inventory.py"
+    inventory.write_text(inventory.read_text().replace("running as _", "fake as _"))
+    assert_refused(pgha("deploy", "-y"), "cannot set up a cluster")
 
 
-def test_settings_above_the_end_of_the_search_are_not_dropped(project):
-    move_inventory(project, "inventories/production.py")
-    project.write("inventories/.git", "gitdir: ../.git/modules/inventories")
-    project.write("group_data/all.py", SETTINGS)
-    project.write("inventories/group_data/all.py", "cluster_name = 'pgha'")
-    words = ("-c", "inventories/production.py", "deploy", "-y", f"--{QUICK}")
-    assert f"does not read {project.path}/group_data" in project.pgha(CALL, *words).stderr
-    project.deployed_with(haproxy_rw_port=5555)
-    assert_refused(project.pgha(CALL, *words), f"this run has not read {project.path}/group_data")
+@pytest.mark.parametrize("words", ["deploy -y --limit=haproxy", "switchover -y", "reconnect"])
+def test_each_command_runs_config_py_once(project, words):
+    lines = "from pyinfra import config\nconfig.SUDO_PASSWORD = 'open sesame'\nprint('loaded')"
+    project.write("config.py", f"{CONFIG_LINE}\n{lines}")
+    run = project.pgha(CALL, *words.split(), sudo_password="open sesame")
+    assert (run.code, run.output.count("loaded\n")) == (0, 1), run.output
 
 
 def test_a_doubt_about_the_settings_stops_no_switchover(project):
@@ -144,12 +136,6 @@ def test_only_the_command_line_has_options(project, words):
     project.write("group_data/all.py", "rotate = 'app'\nphases = 'firewall,sytem'")
     assert_deployed(project.run(*words.split()))
     assert store.read_file(project.path / "secrets.yml").role("app") == PASSWORD
-
-
-def test_a_failure_of_config_py_does_not_matter_to_files_that_import_nothing(tmp_path):
-    (tmp_path / "config.py").write_text(f"import os\nos.environ['NOT_SET']\n{CONFIG_LINE}")
-    (tmp_path / "inventory.py").write_text("postgres = ['10.0.0.1']")
-    assert folder.prepare_environment(tmp_path / "inventory.py")
 
 
 def test_no_settings_are_applied_after_config_py_has_failed(project):
@@ -310,45 +296,11 @@ def test_the_call_works_wherever_python_makes_it(with_tasks, name):
     assert_deployed(with_tasks.pgha(CALLS[name], "deploy", "-y", f"--{QUICK}"))
 
 
-UNRELATED = {
-    "alone": "",
-    "library": "import yaml",
-    "module": "from web import steps",
-    "module with a name of pgha": "import pgha.steps",
-    "include": "local.include('web/steps.py')",
-    "joined include": "from os import path\nlocal.include(path.join('web', 'steps.py'))",
-    "only the URL": "from pyinfra_pgha import connection_url",
-}
-
-
-@pytest.mark.parametrize("name", UNRELATED)
-def test_pgha_does_not_run_a_script_that_cannot_make_the_call(with_tasks, name):
-    for folder_name in ("web", "pgha"):
-        with_tasks.write(f"{folder_name}/steps.py", "")
-    script = f"from pyinfra import local\nlocal.shell('touch ran')\n{UNRELATED[name]}"
-    with_tasks.write("deploy.py", script)
-    run = with_tasks.run("pgha", "plan", "--phases=firewall")
-    assert (run.code, "so it is left out" in run.stderr) == (0, True)
-    assert not (with_tasks.path / "ran").exists()
-
-
-@pytest.mark.parametrize(
-    "script",
-    [
-        "from tasks import database",
-        "from os import path\nlocal.include(path.join('tasks', 'call.py'))",
-        "local.include(host.data.task)",
-        "import company",
-    ],
-)
-def test_pgha_finds_an_indirect_call(with_tasks, tmp_path_factory, monkeypatch, script):
-    libraries = tmp_path_factory.mktemp("libraries")
-    (libraries / "company").mkdir()
-    (libraries / "company/database.py").write_text(HEAD)
-    monkeypatch.syspath_prepend(libraries)
-    with_tasks.write("deploy.py", script)
-    path = with_tasks.path / "deploy.py"
-    assert project_files.imports_call(path) or project_files.may_call(path)
+def test_pgha_runs_the_script_only_if_config_py_has_its_line(project):
+    project.write("config.py", "")
+    run = project.pgha("local.shell('touch ran')", "plan", "--phases=firewall")
+    assert (run.code, "deploy.py is left out" in run.stderr) == (0, True)
+    assert not (project.path / "ran").exists()
 
 
 def test_the_command_line_can_name_the_function(project):

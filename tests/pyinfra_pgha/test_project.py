@@ -261,6 +261,5 @@ def test_an_edited_copy_of_deploy_py_runs_its_own_steps_as_root(project):
             *command_line.run((*options, *more), project.environment(), "pyinfra", project.path)
         )
 
-    assert_refused(pyinfra("--data=force=yes"), "@local is in none of the groups")
     assert "This deploy made" in pyinfra("--exclude=web").stdout
     assert {each["sudo"] for each in project.commands() if each["command"] == "own"} == {True}

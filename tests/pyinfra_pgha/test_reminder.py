@@ -10,26 +10,20 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize(
-    ("command", "steps", "is_due"),
+    ("command", "is_due"),
     [
-        ("rotate passwords app", APP, True),
-        ("rotate ca prepare", APP, True),
-        ("remove @fake/haproxy2", APP, True),
-        ("rotate passwords app", "local.include('tasks/web.py')\n", True),
-        ("rotate passwords app", "import shop\n", True),
-        ("rotate passwords app", "", False),
-        ("rotate passwords replication", APP, False),
-        ("rotate certificates", APP, False),
-        ("remove @fake/node3 --from postgres", APP, False),
-        ("deploy --only-cluster", APP, False),
+        ("rotate passwords app", True),
+        ("rotate ca prepare", True),
+        ("remove @fake/haproxy2", True),
+        ("rotate passwords replication", False),
+        ("rotate certificates", False),
+        ("remove @fake/node3 --from postgres", False),
+        ("deploy --only-cluster", False),
     ],
 )
-def test_a_command_ends_with_the_reminder(project, command, steps, is_due, monkeypatch):
+def test_a_command_ends_with_the_reminder(project, command, is_due, monkeypatch):
     monkeypatch.setenv("PGHA_GROUPS", '{"haproxy2": ["haproxy"]}')
-    project.write("tasks/web.py", "from pyinfra_pgha import connection_url")
-    names = "ca_certificate, connection_url, " if steps == APP else ""
-    project.write("deploy.py", f"from pyinfra_pgha import {names}deploy_cluster\n{CALL}{steps}")
-    run = project.run("pgha", *command.split(), "-y")
+    run = project.pgha(CALL + APP, *command.split(), "-y")
     assert run.code == 0, run.output
     assert run.output.count(REMINDER) == is_due
     assert run.stdout.rstrip().endswith(REMINDER) == is_due
