@@ -21,7 +21,7 @@ from pgha.operations import Commands, failed_hosts, operation, record, run
 from pgha.operations.util import other_site
 from pgha.operations.util.errors import report_errors
 from pgha.operations.util.run_state import once, per_run
-from pgha.operations.util.screen import say
+from pgha.operations.util.screen import say, tell
 
 SECRETS_LOST = 'See "The secrets file is lost" in docs/secrets.md.'
 
@@ -148,6 +148,18 @@ def require_private(source: Source) -> None:
         git.refuse_tracked(source.path)
 
 
+def _keep_out_of_git(source: Source) -> None:
+    """Make git ignore a file that a person has copied or renamed."""
+    if source.command or secrets_are_new() or run.is_preview():
+        return
+    try:
+        git.ignore(source.path)
+    except ClusterError as error:  # this run may be a repair
+        tell(f"Warning: {error}")
+    except OSError:  # in a read-only folder, such as that of a mounted secret
+        pass
+
+
 def save_secrets(node: Node, secrets: Secrets) -> None:
     """Write new secrets to their file before any host gets one."""
     steps, other = [load_secrets(), *secrets_to_deploy()], _other_site()
@@ -157,6 +169,7 @@ def save_secrets(node: Node, secrets: Secrets) -> None:
         failed_hosts.indispensable().update(active[:1])
     if not run.first_of(node.cluster.hosts):
         return
+    _keep_out_of_git(secrets_source())
     if other and other.is_new and secrets == steps[1]:
         require_private(other.source)
         create_file_of_second_site(other=other)

@@ -12,7 +12,7 @@ from pgha.model.cluster import Node
 from pgha.model.errors import ClusterError
 from pgha.model.secrets import NEW, identity
 from pgha.model.secrets.identity import HostSecrets
-from pgha.model.tasks import NO_PRIMARY, RENEWAL
+from pgha.model.tasks import NO_PRIMARY
 from pgha.model.tls import DIRECTORY
 from pgha.operations import Commands, operation, run
 from pgha.operations.preflight import changes
@@ -45,8 +45,9 @@ def refuse(node: Node) -> None:
         raise
     if task.writes_settings and not run.options().bootstrap:
         identity.refuse_used(secrets, source, _hosts())
-    if task.writes_settings and task is not RENEWAL:
-        identity.refuse_shared(secrets, source, _hosts())
+    # Only these runs give out the ID, or change the secrets. Repairs must not wait for that.
+    if "rotate" in task.options.split() and run.includes_phase("patroni"):
+        identity.refuse_shared(secrets, source, _hosts(), node.cluster.general.name)
 
 
 @operation("Compare the ID of the secrets")
@@ -86,14 +87,9 @@ def _id() -> str:
 def deploy(node: Node) -> None:
     """Write the ID to all hosts of this run, and then to the secrets."""
     write_to_host()
-    if identity.id_of(load_secrets()) or not run.first_of(node.cluster.hosts):
-        return
-    source = secrets_source()
-    if source.is_writable:
-        require_private(source)
+    if not identity.id_of(load_secrets()) and run.first_of(node.cluster.hosts):
+        require_private(secrets_source())
         write_to_secrets()
-    else:
-        ask_to_write()
 
 
 @operation("Write the ID of the secrets")
@@ -105,34 +101,42 @@ def write_to_host() -> Commands:
 
 @operation("Add the ID to the secrets")
 def write_to_secrets() -> Commands:
-    """Write the ID to the secrets; `--dry` leaves them unchanged."""
-    yield FunctionCommand(save_id, (_id(),), {})
+    """Write the ID to the secrets, or say what to add to them; `--dry` leaves them unchanged."""
+    if secrets_source().is_writable:
+        yield FunctionCommand(_write, (_id(),), {})
+    elif state.is_executing:
+        _ask_to_write(_id(), "there is no secrets_store_command")
 
 
-@operation("Check the ID in the secrets")
-def ask_to_write() -> None:
-    """Say what to add to secrets that this run cannot change."""
-    if state.is_executing:
-        problem = f"{secrets_source().name} does not have the ID of this cluster"
-        hint = f"Write `id: {_id()}` where secrets_command reads the secrets"
-        # Any other new cluster would take these secrets, too.
-        if load_secrets().id == NEW:
-            raise ClusterError(problem, f"{hint}, and run this again.")
-        tell(f"Warning: {problem}. {hint}.")
-    host.noop("this run cannot change the secrets")
+def _write(new_id: str) -> None:
+    try:
+        save_id(new_id)
+    except ClusterError as error:  # such as for a file that CI has mounted
+        if secrets_are_new():
+            raise
+        _ask_to_write(new_id, error.problem)
+
+
+def _ask_to_write(new_id: str, reason: str) -> None:
+    problem = f"could not change the ID in the secrets: {reason}"
+    hint = f"Write `id: {new_id}` in them"
+    # Any other new cluster would take these secrets, too.
+    if load_secrets().id == NEW:
+        raise ClusterError(problem, f"{hint}, and run this again.")
+    tell(f"Warning: {problem}. {hint}.")
 
 
 def release() -> None:
     """Let a new cluster take the secrets of this one, which is being destroyed."""
     # Secrets that cannot be read do not prevent that.
     with suppress(ClusterError, DeployError):
-        can_change = secrets_source().is_writable and not secrets_are_new()
-        if can_change and identity.belong_together(load_secrets(), _hosts()):
-            require_private(secrets_source())
-            remove_from_secrets()
+        if secrets_source().is_writable and not secrets_are_new():
+            own = identity.id_of(load_secrets())
+            if own and own == identity.id_on(_hosts()):
+                remove_from_secrets()
 
 
 @operation("Remove the ID from the secrets")
 def remove_from_secrets() -> Commands:
     """Mark the secrets as new; `--dry` leaves them unchanged."""
-    yield FunctionCommand(save_id, (NEW,), {})
+    yield FunctionCommand(_write, (NEW,), {})

@@ -39,7 +39,6 @@ def test_every_operation_has_cases() -> None:
 
 # These only make sense in a whole run: test_deploy.py and the end-to-end tests cover them.
 WITHOUT_CASES = {
-    "preflight.secrets_id.ask_to_write",
     "preflight.secrets_id.compare",
     "preflight.secrets_id.remove_from_secrets",
     "preflight.secrets_id.write_to_host",

@@ -196,6 +196,15 @@ def test_the_second_cluster_with_the_same_secrets_is_only_kept_alive(project):
     assert not written_ids(project)
 
 
+def test_secrets_without_an_id_stay_with_the_cluster_that_has_created_them(project):
+    project.write("group_data/all.py", "cluster_name = 'staging'")
+    project.deployed = WITHOUT_ID
+    with_id(project, "")
+    assert_refused(project.pgha(CALL, "rotate", "passwords", "-y"), "pgha has created its CA")
+    with_id(project, "new")
+    assert project.pgha(CALL, "deploy", "-y").code == 0
+
+
 @pytest.mark.parametrize("stored", [SECRETS.id, ""])
 @pytest.mark.parametrize("setting", ["", "secrets_command = 'cat secrets.yml'"])
 def test_empty_hosts_take_used_secrets_only_for_a_restore(project, stored, setting):
@@ -218,8 +227,9 @@ def test_the_secrets_get_no_id_that_the_hosts_lack(project):
     assert len(store.read_file(project.path / "secrets.yml").id) == len(OTHER_ID)
 
 
-def test_a_person_adds_the_id_to_a_store_that_pgha_cannot_write(project):
-    project.write("group_data/all.py", "secrets_command = 'cat secrets.yml'")
+@pytest.mark.parametrize("line", ["", "secrets_store_command = 'false'"])
+def test_a_person_adds_the_id_to_a_store_that_pgha_cannot_write(project, line):
+    project.write("group_data/all.py", f"secrets_command = 'cat secrets.yml'\n{line}")
     project.deployed = WITHOUT_ID | {"id": OTHER_ID}
     with_id(project, "")
     run = project.pgha(CALL, "deploy", "-y")
@@ -260,6 +270,12 @@ def test_git_adds_no_private_file(project, is_repository):
     assert "inventory.py" in added
     assert [name for name in added if "PRIVATE KEY" in (project.path / name).read_text()] == []
     assert {"app.key", "client.key"} == {path.name for path in project.path.rglob("*.key")}
+
+
+def test_git_does_not_add_secrets_that_a_person_has_copied(project):
+    (project.path / ".gitignore").unlink()
+    assert project.pgha(CALL, "deploy", "-y", "--phases=system").code == 0
+    assert "secrets.yml" not in added_by_git(project.path)
 
 
 def test_git_does_not_add_the_keys_of_a_bucket(tmp_path):

@@ -159,6 +159,13 @@ def next_step(before: Stage, now: Stage, may_write: bool) -> str:
     )
 
 
+def creator(ca: CertificateAuthority) -> str:
+    """Return the name of the cluster that has created a CA; "" if a person has."""
+    subject = _certificates(ca.certificate)[0].subject.rfc4514_string()
+    name = re.fullmatch(r"CN=(\S+) CA \d{4}-\d\d-\d\d [0-9a-f]{8}", subject)
+    return name[1] if name else ""
+
+
 def is_trusted(ca: CertificateAuthority, trusted: str) -> bool:
     """Return whether a host's CA file has a certificate of the secrets, in any stage."""
     return not {*_blocks(trusted)}.isdisjoint(_blocks(ca.certificate))

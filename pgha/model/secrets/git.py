@@ -36,7 +36,7 @@ def refuse_tracked(path: Path) -> None:
     is_tracked = _git(resolved, "ls-files", "--", f":(literal){resolved.name}")
     if is_tracked and not _is_encrypted(resolved):
         raise ClusterError(
-            f"cannot write secrets to {path}: git tracks this file",
+            f"git tracks {path}, which must stay private",
             f'Run `git rm --cached {path}`. If it was pushed, follow "After a stolen laptop" in'
             " docs/secrets.md.",
         )

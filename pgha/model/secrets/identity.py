@@ -40,7 +40,7 @@ def id_on(hosts: Hosts) -> str:
     return next((each.id for each in hosts.values() if each.id), "")
 
 
-def belong_together(secrets: Secrets, hosts: Hosts) -> bool:
+def _belong_together(secrets: Secrets, hosts: Hosts) -> bool:
     """Return whether these hosts have been deployed with the secrets."""
     if id_of(secrets):
         return id_of(secrets) == id_on(hosts)
@@ -58,7 +58,7 @@ def refuse_foreign(secrets: Secrets, source: str, hosts: Hosts) -> None:
                 hosts=[name],
             )
     deployed = [name for name, each in hosts.items() if each.ca]
-    if not deployed or belong_together(secrets, hosts) or _is_trusted(secrets, hosts):
+    if not deployed or _belong_together(secrets, hosts) or _is_trusted(secrets, hosts):
         return
     if secrets.id != NEW or id_on(hosts):
         raise ClusterError(
@@ -72,7 +72,7 @@ def refuse_foreign(secrets: Secrets, source: str, hosts: Hosts) -> None:
 def refuse_used(secrets: Secrets, source: str, hosts: Hosts) -> None:
     """Raise ClusterError if the hosts are empty, and another cluster may have the secrets."""
     is_empty = not any(each.ca for each in hosts.values())
-    if is_empty and secrets.id != NEW and not belong_together(secrets, hosts):
+    if is_empty and secrets.id != NEW and not _belong_together(secrets, hosts):
         verb = "belongs" if secrets.id else "may belong"
         raise ClusterError(
             f"cannot set up a new cluster: {source} {verb} to another one",
@@ -82,13 +82,20 @@ def refuse_used(secrets: Secrets, source: str, hosts: Hosts) -> None:
         )
 
 
-def refuse_shared(secrets: Secrets, source: str, hosts: Hosts) -> None:
-    """Raise ClusterError if the hosts use secrets that another cluster has given its ID."""
-    if id_of(secrets) and not id_on(hosts) and _is_trusted(secrets, hosts):
-        raise ClusterError(
-            f"{source} belongs to another cluster: no host has its ID",
-            f"{SEPARATE} If no other cluster has them, write `id: {NEW}` in them.",
-        )
+def refuse_shared(secrets: Secrets, source: str, hosts: Hosts, cluster: str) -> None:
+    """Raise ClusterError if running hosts have no ID, and use the secrets of another cluster."""
+    if secrets.id == NEW or id_on(hosts) or not _is_trusted(secrets, hosts):
+        return
+    if secrets.id:
+        reason = "no host has its ID"
+    elif (creator := ca_rotation.creator(secrets.ca)) not in ("", cluster):
+        reason = f"{creator} has created its CA"
+    else:
+        return
+    raise ClusterError(
+        f"{source} belongs to another cluster: {reason}",
+        f"{SEPARATE} If no other cluster has them, write `id: {NEW}` in them.",
+    )
 
 
 def _is_trusted(secrets: Secrets, hosts: Hosts) -> bool:
