@@ -31,9 +31,6 @@ def save_settings(node: Node, secrets: Secrets) -> None:
         save(new=new)
 
 
-deploy = save_settings  # the name in scripts that users have copied
-
-
 @operation(NAME)
 def save_new_roles(node: Node) -> Commands:
     """Record roles before they are created, in case they leave the settings after a failed run."""

@@ -52,9 +52,6 @@ def show(node: Node, after_deploy: bool = False) -> None:
     print_status(node=node, after_deploy=after_deploy)
 
 
-deploy = show  # the name in scripts that users have copied
-
-
 def requests(node: Node) -> list[Request]:
     """Return what `pgha status` reads of a host, so that one command reads all of it."""
     cluster, wanted = node.cluster, readiness.requests(node)

@@ -138,9 +138,6 @@ def check_cluster(node: Node, secrets: Secrets) -> None:
     print_report(node=node, checks=CHECKS, readings=readings)
 
 
-deploy = check_cluster  # the name in scripts that users have copied
-
-
 def check_changed_cluster(node: Node, secrets: Secrets) -> None:
     """Check a cluster whose members have just started."""
     run.barrier("wait for HAProxy")

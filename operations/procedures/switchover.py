@@ -103,9 +103,6 @@ def move_primary(node: Node, secrets: Secrets, candidate: str | None) -> None:
         haproxy.check_writes(node=node, secrets=secrets)
 
 
-deploy = move_primary  # the name in scripts that users have copied
-
-
 @operation("Require a healthy cluster and write a checkpoint")
 def prepare(node: Node, candidate: str | None) -> Commands:
     """Require a healthy cluster and a suitable candidate, then write a checkpoint on each member.

@@ -55,9 +55,6 @@ def move_primary(node: Node, secrets: Secrets, candidate: str | None) -> None:
         haproxy.check_writes(node=node, secrets=secrets)
 
 
-deploy = move_primary  # the name in scripts that users have copied
-
-
 @operation("Give the leader lock to the candidate")
 def move_lock(node: Node, old: str, new: str) -> Commands:
     """Move the lock, unless a failover has been faster."""

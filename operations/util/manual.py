@@ -12,10 +12,6 @@ FOLDER = PROJECT / "docs"
 IS_INSTALLED = PACKAGE.resolve() == PROJECT
 # Front matter, and comments for the programs that write parts of a page.
 HIDDEN = re.compile(r"\A---\n.*?\n---\n+|(?<=\n)<!--.*?-->\n+| <!--.*?-->", re.DOTALL)
-# Where sections of a page are now. Deployed alerts and users' runbooks still name the old page.
-MOVED = {"databases": "cdc", "layout": "secrets", "leaving": "hosts", "maintenance": "hosts"}
-MERGED = {"growing": "hosts"}
-RENAMED = {"replaceahostkeepingitsnameandaddress": "replaceahostkeepingitsname"}
 
 
 @cache
@@ -40,8 +36,7 @@ def text(page: str, heading: str = "") -> str:
     """
     name, _, anchor = page.partition("#")
     link, wanted = Path(name.lower()), heading or anchor
-    stem = MERGED.get(link.stem, link.stem)
-    path = pages().get(f"{link.parent.name}/{link.stem}") or pages().get(stem)
+    path = pages().get(f"{link.parent.name}/{link.stem}") or pages().get(link.stem)
     if path is None:
         similar = get_close_matches(link.stem, pages(), n=1)
         hint = f"Did you mean {similar[0]}?" if similar else "`pgha docs` lists the pages."
@@ -49,9 +44,6 @@ def text(page: str, heading: str = "") -> str:
     content = HIDDEN.sub("", path.read_text(encoding="utf-8"))
     if not wanted:
         return content
-    if path.stem in MOVED:
-        sections = text(MOVED[path.stem])
-        content += sections[sections.index("\n## ") :]
     headings = re.finditer(r"^(##+) (.+)", content, re.MULTILINE)
     matching = [each for each in headings if _letters(wanted) in _letters(each[2])]
     if not matching:
@@ -66,5 +58,4 @@ def title(page: str) -> str:
 
 
 def _letters(heading: str) -> str:
-    letters = re.sub(r"\W", "", heading.lower())
-    return RENAMED.get(letters, letters)
+    return re.sub(r"\W", "", heading.lower())

@@ -42,14 +42,6 @@ def test_a_similar_page_is_suggested(page: str, hint: str) -> None:
         manual.text(page)
 
 
-@pytest.mark.parametrize(
-    ("old", "new", "heading"),
-    [("databases", "cdc", "replicate changes"), ("leaving", "hosts", "remove a lost host")],
-)
-def test_a_moved_section_is_found_on_its_old_page(old: str, new: str, heading: str) -> None:
-    assert manual.text(old, heading) == manual.text(new, heading)
-
-
 def test_the_changelog_is_a_page():
     assert manual_search.lookup("changelog", "0.3.0").startswith("## 0.3.0")
 

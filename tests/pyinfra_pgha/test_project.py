@@ -246,20 +246,3 @@ def test_an_existing_project_keeps_its_files_and_gets_the_lines_for_them(tmp_pat
     assert contents(folder) == before
     for line in ("postgres = _nodes", 'cluster_name = "my-infra"', CALL, CONFIG_LINE, "secrets*"):
         assert f"\n    {line}" in output
-
-
-# --- copies of deploy.py from earlier releases ------------------------------------------------
-
-
-def test_an_edited_copy_of_deploy_py_runs_its_own_steps_as_root(project):
-    copy = Path(__file__).with_name("deploy-0.4.0.txt").read_text()  # as in 0.3.0
-    project.write("copy.py", f"{copy}from pyinfra.operations import server\nserver.shell('own')\n")
-    options = ("inventory.py", "copy.py", f"--config={ROOT}/config.py", "-y")
-
-    def pyinfra(*more):
-        return Run(
-            *command_line.run((*options, *more), project.environment(), "pyinfra", project.path)
-        )
-
-    assert "This deploy made" in pyinfra("--exclude=web").stdout
-    assert {each["sudo"] for each in project.commands() if each["command"] == "own"} == {True}

@@ -28,9 +28,6 @@ def follow_plan(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     _finish(node, secrets, plan)
 
 
-deploy = follow_plan  # the name in scripts that users have copied
-
-
 def cancel(node: Node, secrets: Secrets) -> None:
     """Cancel a restore that has not stopped the primary yet."""
     if run.is_member(node):

@@ -36,9 +36,6 @@ def take_steps(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:
         _take(node, secrets, step)
 
 
-deploy = take_steps  # the name in scripts that users have copied
-
-
 def _take(node: Node, secrets: Secrets, step: HostStep) -> None:
     is_here = step.host == node.name
     stops_member = node.cluster.host(step.host).is_postgres and step.stops("patroni")

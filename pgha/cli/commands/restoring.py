@@ -143,13 +143,12 @@ def _deploy_empty(target: str, as_of: str | None) -> None:
 @click.option(
     "--lost-rows", is_flag=True, help="Only the rows that the accident deleted or changed."
 )
-@click.option("--limit", metavar="HOST", hidden=True)
 @options("database", "load", "repository", "as_of")
 @TIMELINE
 @YES
 def restore_table(
     tables: Sequence[str], at: str | None, before: str | None, puts_back: bool, lost_rows: bool,
-    limit: str | None, database: str | None, load: str | None, yes: bool,
+    database: str | None, load: str | None, yes: bool,
     repository: str | None, as_of: str | None, timeline: int | None,
 ) -> None:  # fmt: skip
     """Restore tables, rows or a database, while the cluster keeps running.
@@ -182,7 +181,7 @@ def restore_table(
             "target": target, "tables": ",".join(tables) or None, "database": database,
             "load": load, "repository": repository, "as_of": as_of, "timeline": timeline,
         }  # fmt: skip
-        run("restore-table", data, *([f"--limit={limit}"] if limit else []))
+        run("restore-table", data)
 
 
 @command(HEADING, "test-backup")

@@ -73,9 +73,6 @@ def upgrade(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     _finish(new, secrets, until if plan.keeper else "")
 
 
-deploy = upgrade  # the name in scripts that users have copied
-
-
 def _upgrade_members(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     is_primary = node.name == plan.primary
     is_replica = node.is_postgres and not is_primary
