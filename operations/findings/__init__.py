@@ -135,14 +135,10 @@ def read_report(node: Node, scope: Scope) -> Report | None:
 
 def _with_clients(cluster: Cluster, finding: Finding, is_primary: bool) -> Finding:
     """Add the addresses of the applications, since PostgreSQL only sees those of HAProxy."""
-    if finding.kind not in ("connections", "connection_limit"):
-        return finding
     port = cluster.haproxy.rw_port if is_primary else cluster.haproxy.ro_port
-    # A field for the addresses would break the commands of earlier versions, which read findings.
-    words = finding.problem.replace(",", " ").split()
     clients = Counter[str]()
     for proxy in cluster.haproxy_hosts:
-        if proxy.name in run.active_hosts() and proxy.address in words:
+        if proxy.name in run.active_hosts() and proxy.address in finding.addresses.split():
             clients.update(read_if_up(ClientAddresses, proxy.name, ports=[port]))
     if not clients:
         return finding

@@ -96,6 +96,7 @@ def test_sessions_are_named_without_a_connection() -> None:
     found = survey.used_up([*titles, "9 postgres: pgha: walsender replicator 192.0.2.2(5) x"])
     assert found.problem.endswith("2 by role boss in shop from 192.0.2.1")
     assert "kill 7 8`" in found.advice
+    assert found.addresses == "192.0.2.1"
 
 
 @pytest.mark.parametrize("quote", ['"', ""], ids=["18", "17"])

@@ -30,11 +30,12 @@ class Settings(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """One problem. A query returns the fields from `kind` to `statement`.
+    """One problem. A query returns the fields from `kind` to `statement`, and maybe `addresses`.
 
     + kind, subject: labels for the alerts, so they never contain the text of a query
     + level: "failed" if applications get errors or wait now; "ok" if it is often intended
     + advice: what to do; `statement` does it, in `database`
+    + addresses: of the sessions that use up a limit, separated by spaces
     """
 
     check: str
@@ -45,6 +46,7 @@ class Finding(NamedTuple):
     advice: str = ""
     statement: str = ""
     database: str = ""
+    addresses: str = ""
 
 
 class Report(NamedTuple):

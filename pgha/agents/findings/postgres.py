@@ -91,7 +91,8 @@ def findings(settings: Settings, scripts: Mapping[str, str], database: str = "")
         if len(row) == 1:
             check = row[0]
         else:
-            found.append(Finding._make([check, *row, database]))
+            fields = [check, *row[:6], database, *row[6:]]
+            found.append(Finding(*fields))
     messages = zip(scripts, done.stderr.split("@@\n")[1:], strict=False)
     return found + [unreadable(n, database, reason(m)) for n, m in messages if "ERROR:" in m]
 

@@ -75,14 +75,16 @@ def used_up(processes: Sequence[str]) -> Finding:
     """Name the sessions by the titles of their processes."""
     title = re.compile(r" *(\d+) postgres: (?:\S+: )?(?!walsender)(\S+) (\S+) (\[local]|\S+(?=\())")
     sessions = {
-        match[1]: f"role {match[2]} in {match[3]} from {match[4]}"
+        match[1]: (f"role {match[2]} in {match[3]} from {match[4]}", match[4])
         for match in map(title.match, processes)
         if match
     }
-    client, number = (Counter(sessions.values()).most_common(1) or [("unknown clients", 0)])[0]
-    pids = [pid for pid, each in sessions.items() if each == client][-3:]
+    clients = Counter(sessions.values()).most_common(1)
+    (client, address), number = clients[0] if clients else (("unknown clients", ""), 0)
+    pids = [pid for pid, each in sessions.items() if each == (client, address)][-3:]
     return Finding(
         "connections", "connections", "failed", "max_connections",
         f"all connections are used up, even those for superusers: {number} by {client}",
         f"End some with `sudo kill {' '.join(pids)}` there, never with -9. Then check again.",
+        addresses=address,
     )  # fmt: skip
