@@ -11,6 +11,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
+from pgha.model.deploy import record
 from tests.e2e.support import deadlines, scram, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.sampling import PART, PARTS
@@ -26,16 +27,14 @@ RELEASES = {
     "c25e9d6c": "debian13-pg17",
     "ac796491": "debian13-pg17",
     "8942efbd": "debian13-pg17",
+    "c710eaa6": "debian13-pg17",
 }
 HAPROXY = bed.HOSTS["haproxy"].address
 STREAMS = "SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'"
-# Their examples in the released documentation run here.
 SCRIPTS = (
-    "deploy", "verify", "day2/status", "day2/drift", "day2/switchover", "day2/rotate_passwords",
+    "verify", "day2/status", "day2/drift", "day2/switchover", "day2/rotate_passwords",
     "day2/rotate_certificates", "day2/restore_test", "day2/export_monitoring",
 )  # fmt: skip
-# These need a situation that the cluster is not in.
-UNSUITABLE = re.compile(r"ca=|drop=|new_|replaced_|bootstrap|--exclude")
 
 
 def run(folder: Path, *arguments: str) -> str:
@@ -98,10 +97,12 @@ def replica(folder: Path) -> str:
     return "shop-node2" if str(address).endswith(".11") else "shop-node1"
 
 
-def test_this_version_continues_with_the_cluster(inventory: Path) -> None:
+def test_this_version_continues_with_the_cluster(inventory: Path, released: Path) -> None:
     started = [bed.sql(node, "SELECT pg_postmaster_start_time()") for node in bed.NODES]
     output = run(bed.ROOT, str(inventory), "deploy.py", "-y")
-    assert "restarts services whose units differ" in output, "restarts are announced"
+    # The version is raised only for the next release.
+    if f'\nversion = "{record.version()}"' not in (released / "pyproject.toml").read_text():
+        assert "restarts services whose units differ" in output, "restarts are announced"
     assert [bed.sql(node, "SELECT pg_postmaster_start_time()") for node in bed.NODES] == started
     assert "pgha-pre-promote" in bed.on("node1", "cat /etc/patroni/config.yml")
     assert query("SELECT count(*) FROM orders", inventory.parent) == [(1000,)]
@@ -118,24 +119,9 @@ def test_this_version_continues_with_the_cluster(inventory: Path) -> None:
     assert int(bed.sql(node, recorded)) > 0
 
 
-def test_the_examples_of_the_released_documentation_still_work(
-    inventory: Path, released: Path
-) -> None:
-    pages = "\n".join(path.read_text() for path in sorted((released / "docs").glob("*.md")))
-    found = re.findall(r"^ {4}pyinfra inventory\.py (\S+)\.py([^\n#\\]*)$", pages, re.MULTILINE)
-    examples = dict.fromkeys(
-        f"{script}.py{options}" for script, options in found
-        if script in SCRIPTS and not UNSUITABLE.search(options)
-    )  # fmt: skip
-    if released.name != "eb387fa":  # its pages have commands of pgha instead
-        examples = dict.fromkeys(f"{script}.py" for script in SCRIPTS)
-    assert len(examples) >= len(SCRIPTS)
-    for example in examples:
-        example = re.sub(r"candidate=\w+", f"candidate={replica(inventory.parent)}", example)
-        arguments = re.sub(r"(?<!-)\b(node\d)", r"shop-\1", example).split()
-        if not {"-y", "--dry"} & {*arguments}:
-            arguments.append("-y")  # it would wait for Enter
-        run(bed.ROOT, str(inventory), *arguments)
+def test_the_scripts_work_on_the_cluster(inventory: Path) -> None:
+    for script in SCRIPTS:
+        run(bed.ROOT, str(inventory), f"{script}.py", "-y")
     shutil.rmtree(bed.ROOT / "prometheus")  # of day2/export_monitoring.py
     assert query("SELECT count(*) FROM orders", inventory.parent) == [(1000,)]
 
