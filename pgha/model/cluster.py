@@ -360,10 +360,8 @@ class Cluster(Settings):
         monitors = self.monitors
         rules = []
         if host.is_etcd:
-            # A Prometheus of the users' own may still read the metrics here.
-            others = tuple(map(str, self.monitoring.networks))
             rules += [
-                FirewallRule(self.etcd.client_port, "etcd clients", unique(etcd, members, others)),
+                FirewallRule(self.etcd.client_port, "etcd clients", unique(etcd, members)),
                 FirewallRule(self.etcd.peer_port, "etcd peers", etcd),
             ]
         if host.is_postgres:

@@ -40,7 +40,7 @@ def test_database_hosts_without_etcd_may_connect_to_etcd() -> None:
     assert 2379 not in _rules(cluster, "node3")
 
 
-def test_only_a_prometheus_of_the_users_own_can_connect_to_etcd() -> None:
+def test_a_prometheus_can_connect_only_to_the_ports_with_metrics() -> None:
     cluster = cluster_with(
         groups={"watch": ("monitoring",)},
         addresses={"watch": "10.0.0.51"},
@@ -50,7 +50,7 @@ def test_only_a_prometheus_of_the_users_own_can_connect_to_etcd() -> None:
     metrics = [8008, 9100, 9187, 9379]
     own, other = "10.0.0.51/32", "10.2.0.0/24"
     assert [port for port, sources in rules.items() if own in sources] == metrics
-    assert sorted(port for port, sources in rules.items() if other in sources) == [2379, *metrics]
+    assert sorted(port for port, sources in rules.items() if other in sources) == metrics
 
 
 def test_firewall_rules_use_the_ports_of_the_settings() -> None:
