@@ -23,6 +23,7 @@ from pgha.facts.each_database import EachDatabase
 from pgha.facts.patroni import PatroniStatus
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
+from pgha.model.procedures import times
 from pgha.model.procedures.restore import accidents, pitr
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.safety import promotable
@@ -157,9 +158,9 @@ def _search(node: Node, request: Request) -> dict[str, Any]:
 
 
 def _print(listed: list[Accident], history: Sequence[pitr.HistoryEntry], asked: Question) -> None:
-    period = f"since {accidents.local(asked.since)}"
+    period = f"since {times.local(asked.since)}"
     if asked.until < time.time():
-        period += f" and until {accidents.local(asked.until)}"
+        period += f" and until {times.local(asked.until)}"
     if not listed:
         click.echo(
             f"\nNo accident {period}. To look further back, add an option such as --since 7d.\n"

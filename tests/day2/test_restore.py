@@ -61,7 +61,7 @@ REFUSED: dict[str, tuple[dict[str, str], str, list[str]]] = {
     "no target": ({}, "", ["no recovery target", "a time with its zone"]),
     "not confirmed": ({"target": TARGET}, "", ["was not confirmed", "-y is not enough"]),
     "another name": ({"target": TARGET, "confirm": "shop"}, "", ["was not confirmed"]),
-    "not a target": ({"target": "yesterday"}, "", ["'yesterday' is not a recovery target"]),
+    "not a target": ({"target": "tonight"}, "", ["'tonight' is not a recovery target"]),
     "in the future": ({"target": "2026-03-01 12:00:01Z"}, "", ["is in the future"]),
     "too early": ({"target": "2026-03-01 01:00:59Z"}, "", ["before the end of the oldest backup"]),
     "not archived": ({"target": "0/A000000"}, "", ["to lsn 0/A000000: the archive lacks"]),

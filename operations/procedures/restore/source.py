@@ -13,8 +13,8 @@ from pgha.facts.archive import ArchivedSegment
 from pgha.facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
+from pgha.model.procedures import times
 from pgha.model.procedures.restore import timelines
-from pgha.model.procedures.restore.accidents import parse_moment
 from pgha.model.procedures.restore.pitr import Archive, RecoveryPath, could_reach, find_path
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.settings.backups import DirectSource
@@ -104,7 +104,7 @@ def target_time(store: Store | None, as_of: str | None) -> str:
             f"cannot use {option('as_of')}: this repository is not a bucket",
             "Only buckets keep versions of their files. Select one, or leave this option out.",
         )
-    moment = parse_moment(as_of, time.time())
+    moment = times.parse(as_of).at
     if moment > time.time():
         raise ClusterError(f"{as_of} is in the future", "Use a time before the files were deleted.")
     return f"{datetime.fromtimestamp(moment, UTC):%F %T}+00"

@@ -3,15 +3,14 @@
 import os
 import sys
 from collections.abc import Sequence
-from datetime import UTC, datetime
 
 import click
 
 from pgha.cli import folder, several
 from pgha.cli.command_line import EXCLUDE, command, enter, excluding, host, run
-from pgha.model.diagnosis.why.promotions import parse_time
 from pgha.model.errors import ClusterError
 from pgha.model.metrics import PROMETHEUS_PORT
+from pgha.model.procedures import times
 from pgha.model.text import table
 from pgha.operations import sessions
 from pgha.operations.sessions.positions import compare
@@ -105,7 +104,11 @@ def why(words: Sequence[str]) -> None:
         pgha why 03:12
         pgha why "2026-03-01 03:12 UTC"
     """
-    time = parse_time(" ".join(words), datetime.now(UTC)) if words else None
+    time = None
+    if words:
+        moment = times.parse(" ".join(words))
+        # Each change on a day is nearer to its middle than those on other days.
+        time = moment.at + times.SECONDS["D"] / 2 * moment.is_day
     cluster = enter("why")
     explain(cluster, time)
 

@@ -7,10 +7,8 @@ import shutil
 import sys
 from argparse import ArgumentParser
 from collections.abc import Sequence
-from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from time import time
 
 import click
 
@@ -26,10 +24,9 @@ from pgha.cli.command_line import (
 )
 from pgha.model.cluster import SOCKET_DIR
 from pgha.model.diagnosis.migration.report import parse_limit
-from pgha.model.errors import ClusterError
 from pgha.model.postgres.session import dbname
-from pgha.model.procedures.restore.accidents import parse_moment
-from pgha.model.procedures.restore.targets import Target, parse_target
+from pgha.model.procedures import times
+from pgha.model.procedures.restore.targets import Target, at_time, parse_target
 from pgha.operations import sessions
 from pgha.operations.procedures.restore.source import own_repository
 from pgha.operations.sessions.copies import look, migration, tool
@@ -86,10 +83,8 @@ def _past(at: str | None, before: str | None, replica: bool) -> Target:
         raise click.UsageError("A copy needs either --at or --before, and no --replica.")
     if at is None:
         return parse_target(f"before:{before}")
-    try:
-        return parse_target(at)
-    except ClusterError:  # a look changes nothing, so the time may also be an age, or local
-        return parse_target(str(datetime.fromtimestamp(parse_moment(at, time()), UTC)))
+    moment = times.find(at)  # a look changes nothing, so the zone and the time of day are optional
+    return at_time(moment.at) if moment else parse_target(at)
 
 
 @command(HEADING, "try")

@@ -11,8 +11,8 @@ import click
 from pgha.cli import log
 from pgha.cli.command_line import TIMELINE, YES, command, enter, inventory, options, program, run
 from pgha.model.errors import ClusterError
+from pgha.model.procedures import times
 from pgha.model.procedures.restore import names
-from pgha.model.procedures.restore.accidents import local, parse_moment
 from pgha.model.procedures.restore.targets import parse_target
 from pgha.model.settings.repositories import MAIN
 from pgha.model.tasks import option
@@ -26,9 +26,28 @@ BEFORE = click.option(
 )
 
 
-def _target(at: str | None, before: str | None) -> str | None:
+def _fixed(text: str | None, confirm: str | None = None) -> str | None:
+    """Replace a relative time, such as 2h, with a fixed one, and print it. Other text stays.
+
+    So the whole run has one target. The next run gets another one, which it prints before it asks,
+    and with which it cannot continue this one.
+    """
+    moment = times.find_exact(text) if text else None
+    if not (moment and moment.is_relative):
+        return text
+    fixed = times.local(moment.at, "auto")
+    if confirm is not None:
+        raise ClusterError(
+            f"cannot use --confirm with {text}, which means another time in each run",
+            f'Use the time that --preview has printed, or another fixed one. Now, it is "{fixed}".',
+        )
+    click.echo(f"{text} is {fixed}", err=True)
+    return fixed
+
+
+def _target(at: str | None, before: str | None, confirm: str | None = None) -> str | None:
     if before is None:
-        return at
+        return _fixed(at, confirm)
     if at:
         raise click.UsageError("Give either a time or --before.")
     return f"before:{parse_target(f'before:{before}').value}"
@@ -66,10 +85,11 @@ def list_accidents(
         pgha accidents
         pgha accidents public.orders --since 3d --until "2026-03-01 15:00+01:00"
     """
-    start, end = parse_moment(since, time()), parse_moment(until, time()) if until else math.inf
+    start, end = times.parse(since).at, times.parse(until).at if until else math.inf
     if start > min(end, time()):
+        problem = "after --until" if start > end else "in the future"
         raise ClusterError(
-            f"--since {local(start)} is {'after --until' if start > end else 'in the future'}",
+            f"--since {times.local(start)} is {problem}",
             "Use an earlier time for --since, such as 7d.",
         )
     tables, cluster = names.split(tables), enter("accidents")
@@ -94,11 +114,12 @@ def list_accidents(
 @options("repository", "as_of", "confirm", "anyway")
 def restore(
     target: str | None, before: str | None, preview: bool, undo: bool, repository: str | None,
-    new_hosts: bool, timeline: int | None, as_of: str | None, **more_data: str | None,
+    new_hosts: bool, timeline: int | None, as_of: str | None, confirm: str | None,
+    **more_data: str | None,
 ) -> None:  # fmt: skip
     """Restore the whole cluster to an earlier time, in place. The old data is kept.
 
-    It asks for the cluster's name first. TARGET is `latest`, a time with its zone, or what
+    It asks for the cluster's name first. TARGET is `latest`, an age, a time with its zone, or what
     `pgha docs restore` lists. To undo a restore, it is the time that the restore has printed.
 
     \b
@@ -112,16 +133,17 @@ def restore(
         raise click.UsageError(
             "--undo takes the time of a restore, and not --before or --timeline."
         )
-    target = _target(target, before)
+    if not undo:
+        target, as_of = _target(target, before, confirm), _fixed(as_of, confirm)
     if not (target or undo):
         raise ClusterError("no time given", "Add one, such as 2026-03-01 14:29+01:00.")
     if new_hosts and (undo or preview):
         raise click.UsageError("--new-hosts cannot be combined with --undo or --preview.")
     more = ["--dry"] if preview else []
-    data = {"target": target, "repository": repository, "as_of": as_of, **more_data}
+    data = {"target": target, "repository": repository, "as_of": as_of, "confirm": confirm}
     if new_hosts and target:
         _deploy_empty(target, as_of)
-    run("restore --undo" if undo else "restore", data | {"timeline": timeline}, *more)
+    run("restore --undo" if undo else "restore", data | more_data | {"timeline": timeline}, *more)
 
 
 def _deploy_empty(target: str, as_of: str | None) -> None:
@@ -129,7 +151,7 @@ def _deploy_empty(target: str, as_of: str | None) -> None:
     parse_target(target)  # a typo must not cost a deploy
     words = ["deploy", "-y", "--only-cluster", "--bootstrap=empty", "-c", str(inventory())]
     if as_of:
-        parse_moment(as_of, time())
+        times.parse(as_of)
         words.append(f"--set=as_of={as_of}")
     if status := subprocess.run([sys.executable, "-Pm", "pgha", *words]).returncode:
         sys.exit(status)
@@ -137,7 +159,7 @@ def _deploy_empty(target: str, as_of: str | None) -> None:
 
 @command(HEADING, "restore-table")
 @click.argument("tables", nargs=-1)
-@click.option("--at", metavar="TIME", help="The time, with its zone.")
+@click.option("--at", metavar="TIME", help="An age, or a time with its zone.")
 @BEFORE
 @click.option("--put-back", "puts_back", is_flag=True, help="Put them back into the live database.")
 @click.option(
@@ -170,6 +192,7 @@ def restore_table(
         raise click.UsageError("--load cannot be combined with --put-back or --lost-rows.")
     if lost_rows and not (before and tables):
         raise click.UsageError("--lost-rows needs a table, and --before.")
+    as_of = _fixed(as_of)
     if puts_back or lost_rows or (load and not tables):
         moment, tables = parse_target(target), names.split(tables)
         cluster = enter("restore-table --put-back", not yes)
@@ -201,7 +224,10 @@ def test_backup(repository: str | None) -> None:
 @click.option("--preview", is_flag=True, help="Only show what the clone would do.")
 @TIMELINE
 @options("as_of", "confirm", "anyway")
-def clone(target: str | None, before: str | None, preview: bool, **data: object) -> None:
+def clone(
+    target: str | None, before: str | None, preview: bool, as_of: str | None, confirm: str | None,
+    **data: object,
+) -> None:  # fmt: skip
     """Replace this cluster's data with a backup of another one.
 
     The setting `clone_source` names the other one.
@@ -211,4 +237,5 @@ def clone(target: str | None, before: str | None, preview: bool, **data: object)
         pgha clone --before 7341-2-3E54DA8
     """
     more = ["--dry"] if preview else []
-    run("clone", {"target": _target(target, before) or "latest", **data}, *more)
+    target, as_of = _target(target, before, confirm) or "latest", _fixed(as_of, confirm)
+    run("clone", {"target": target, "as_of": as_of, "confirm": confirm, **data}, *more)

@@ -5,7 +5,6 @@ primary and the one before. The others have a host, and a line of its journal.
 """
 
 from dataclasses import replace
-from datetime import UTC, datetime
 from itertools import combinations
 from pathlib import Path
 
@@ -15,9 +14,8 @@ from pgha.chaos.catalogue import FAULTS
 from pgha.model.diagnosis.why.causes import Cause, cause_of
 from pgha.model.diagnosis.why.events import Kind, parse
 from pgha.model.diagnosis.why.incident import Incident
-from pgha.model.diagnosis.why.promotions import Promotion, merge, of_history, parse_time
+from pgha.model.diagnosis.why.promotions import Promotion, merge, of_history
 from pgha.model.diagnosis.why.report import Report
-from pgha.model.errors import ClusterError
 from pgha.operations.sessions.why import save
 from tests.support.clusters import cluster_with
 
@@ -170,30 +168,6 @@ def test_the_history_adds_the_promotions_of_hosts_that_are_down() -> None:
     history = [[1, 0, "", f"1970-01-01T00:00:{at}+00:00", host] for at, host in entries]
     promotions = merge([Promotion(10, "a"), Promotion(30, "a")], of_history([[1, 0, ""], *history]))
     assert promotions == [(10, "a"), (20, "b"), (30, "a")]
-
-
-NOW = datetime(2026, 3, 2, 4, tzinfo=UTC)
-
-
-@pytest.mark.parametrize(
-    ("text", "time"),
-    [
-        (" 3:12  utc", "2026-03-02 03:12Z"),
-        ("23:50Z", "2026-03-01 23:50Z"),
-        ("Yesterday 03:12 CET", "2026-03-01 02:12Z"),
-        ("2026-02-01T03:12:05.5-05:00", "2026-02-01 08:12:05.5Z"),
-        ("2026-02-01 03:12", "2026-02-01 03:12"),
-        ("2026-02-01", "2026-02-01 12:00"),
-    ],
-)
-def test_times_are_read_as_people_write_them(text: str, time: str) -> None:
-    assert parse_time(text, NOW) == datetime.fromisoformat(time).timestamp()
-
-
-@pytest.mark.parametrize("text", ["", "node1", "25:00", "2026-02-30", "1/2/2026", "3:12 CST"])
-def test_other_text_is_refused_with_examples(text: str) -> None:
-    with pytest.raises(ClusterError, match="Write 03:12"):
-        parse_time(text, NOW)
 
 
 def test_a_file_with_another_text_is_kept(tmp_path: Path) -> None:

@@ -11,6 +11,7 @@ from pgha.agents.accidents import records
 from pgha.agents.accidents.detection import Accident
 from pgha.agents.common.wal import segment_name
 from pgha.model.errors import ClusterError
+from pgha.model.procedures import times
 from pgha.model.procedures.restore import accidents, names, pitr
 from pgha.model.procedures.restore.targets import parse_target
 
@@ -37,20 +38,6 @@ def accident(action: str, *name: str) -> Accident:
     )  # fmt: skip
 
 
-@pytest.mark.parametrize(
-    "text",
-    ["6h", " 6  Hours ago", "360 mins", "21600s", "9:00", "Today 09:00", "2026-03-01T09:00"]
-)  # fmt: skip
-def test_times_as_people_write_them(text: str) -> None:
-    assert accidents.parse_moment(text, NOW) == NOW - 6 * 3600
-
-
-@pytest.mark.parametrize("text", ["", "6", "2 months", "01.03.2026", "2026-03-01 09:00 CST"])
-def test_what_is_no_certain_time_is_refused(text: str) -> None:
-    with pytest.raises(ClusterError, match="time"):
-        accidents.parse_moment(text, NOW)
-
-
 @given(strategies.tuples(*[strategies.text('aB.," \n;ß', min_size=1)] * 2))
 def test_a_printed_name_means_the_same_table(name: names.Name) -> None:
     (text,) = names.split([names.written(name)])
@@ -62,7 +49,7 @@ def test_a_listed_time_is_that_of_its_commit(microseconds: int) -> None:
     commit = records.Record(0, 7341, records.COMMIT, False, [], struct.pack("=q", microseconds))
     time = records.end_of(commit, 18).time
     listed = accidents.document(accident("TRUNCATE", "a", "b") | {"time": time}, HISTORY)
-    assert accidents.parse_moment(str(listed["time"]), NOW) == time
+    assert times.parse(str(listed["time"])).at == time
 
 
 def test_what_imports_and_drills_clean_up_is_no_accident() -> None:

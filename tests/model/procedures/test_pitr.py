@@ -101,7 +101,11 @@ def test_parse_target(text: str, target: Target) -> None:
 @pytest.mark.parametrize(
     ("text", "part"),
     [
-        ("yesterday", "not a recovery target"),
+        ("last night", "not a recovery target"),
+        ("yesterday", "has no time of day"),
+        ("14:30", "has no time zone"),
+        ("1min", "another time in each run"),
+        ("yesterday 14:30 UTC", "another time in each run"),
         ("734", "not a recovery target"),  # a transaction or a day? xid:734 is clear
         ("xid:0", "not a recovery target"),
         ("xid:18446744073709551616", "not a recovery target"),

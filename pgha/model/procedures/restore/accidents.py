@@ -1,4 +1,4 @@
-"""The list of accidents: its period, its lines, and the command that undoes one."""
+"""The list of accidents: its lines, and the command that undoes one."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -8,41 +8,14 @@ from shlex import join
 
 from pgha.agents.accidents.detection import Accident
 from pgha.agents.common.wal import format_lsn
-from pgha.model.errors import ClusterError
 from pgha.model.procedures.restore import names
 from pgha.model.procedures.restore.pitr import HistoryEntry
-from pgha.model.procedures.restore.targets import accident_id, parse_time
+from pgha.model.procedures.restore.targets import accident_id
+from pgha.model.procedures.times import local
 from pgha.model.sql import DRILL_TABLE, IMPORT_PREFIX
 from pgha.model.text import count, printable, table
 
-UNITS = {"seconds": 1, "minutes": 60, "hours": 3600, "days": 86400, "weeks": 604800}
 LINES_PER_TRANSACTION = 5
-
-
-def parse_moment(text: str, now: float) -> float:
-    """Return a time such as 2h, 14:30 or 2026-03-01 14:30+01. Without a zone, it is local."""
-    text = " ".join(text.split())
-    age = re.fullmatch(r"-?(\d+(?:\.\d+)?) ?([a-z]+?)s?(?: ago)?", text.lower())
-    for unit, seconds in UNITS.items():
-        if age and unit.startswith(age[2]):
-            return max(0, now - float(age[1]) * seconds)
-    for word, days in (("today", 0), ("yesterday", 1)):
-        day = f"{datetime.fromtimestamp(now - days * UNITS['days']):%F}"
-        text = re.sub(f"(?i)^{word}", day, text)
-    if clock := re.fullmatch(r"(\d\d?)(:\d\d.*)", text):
-        text = f"{datetime.fromtimestamp(now):%F} {int(clock[1]):02}{clock[2]}"
-    try:
-        return datetime.fromisoformat(text).timestamp()
-    except (ValueError, OverflowError):
-        if re.match(r"\d{4}-.* [A-Za-z]+$", text):
-            return parse_time(text.upper()).timestamp
-    raise ClusterError(
-        f"{text!r} is not a time", 'Use an age such as 2h or 3d, or "2026-03-01 14:30+01:00".'
-    )
-
-
-def local(time: float) -> str:
-    return datetime.fromtimestamp(time).astimezone().isoformat(" ", "seconds")
 
 
 def is_own(accident: Accident) -> bool:

@@ -7,9 +7,10 @@ from typing import Literal
 
 from pgha.agents.common.wal import LSN, format_lsn, parse_lsn
 from pgha.model.errors import ClusterError
+from pgha.model.procedures import times
 
 TARGET_HINT = (
-    "The target is latest, a time with its zone (2026-03-01 14:30:00+01:00),"
+    "The target is latest, a time with its zone (2026-03-01 14:30:00+01:00), an age (2h),"
     " an LSN (0/3000060), xid:<number>, name:<restore point> or the label of a backup."
 )
 LABEL = re.compile(r"\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?")
@@ -17,13 +18,6 @@ LABEL = re.compile(r"\d{8}-\d{6}F(_\d{8}-\d{6}[DI])?")
 ACCIDENT = re.compile(r"(?:.*\s)?(\d{1,10})-(\d{1,10})-([0-9A-F]{7,16})", re.IGNORECASE)
 # PostgreSQL allows 63 bytes. None of these characters needs quoting inside '...' in a shell.
 RESTORE_POINT = re.compile(r"[A-Za-z0-9_.:@ -]{1,63}")
-
-# Abbreviations in PostgreSQL's log that mean the same everywhere, unlike CST.
-OFFSETS = {
-    "UTC": "+00", "GMT": "+00", "WET": "+00", "WEST": "+01", "CET": "+01", "CEST": "+02",
-    "EET": "+02", "EEST": "+03", "EST": "-05", "EDT": "-04", "PST": "-08", "PDT": "-07",
-}  # fmt: skip
-DATE = re.compile(r"\d{4}-?\d\d-?\d\d(Z|[+-][\d:]+)?")
 
 
 @dataclass(frozen=True)
@@ -81,7 +75,7 @@ def parse_target(text: str) -> Target:
         return Target("xid", value)
     if kind == "name" and RESTORE_POINT.fullmatch(value):
         return Target("name", value)
-    return _parse_accident(value) if kind == "before" else parse_time(text)
+    return _parse_accident(value) if kind == "before" else _parse_time(text)
 
 
 def _parse_accident(text: str) -> Target:
@@ -95,25 +89,18 @@ def _parse_accident(text: str) -> Target:
     return Target("before", accident_id(int(match[1]), timeline, lsn), lsn=lsn, timeline=timeline)
 
 
-def parse_time(text: str) -> Target:
-    moment, _, zone = text.rpartition(" ")
-    if zone in OFFSETS:
-        text, zone = moment + OFFSETS[zone], ""
-    try:
-        time = datetime.fromisoformat(moment if zone.isalpha() else text)
-        in_utc = time.astimezone(UTC)
-    except (ValueError, OverflowError):
-        raise ClusterError(f"{text!r} is not a recovery target", TARGET_HINT) from None
-    if DATE.fullmatch(text):
+def _parse_time(text: str) -> Target:
+    """Return a fixed time: a restore reads its target many times, also in the run that ends it."""
+    moment = times.find_exact(text)
+    if moment is None:
+        raise ClusterError(f"{text!r} is not a recovery target", TARGET_HINT)
+    if moment.is_relative:
         raise ClusterError(
-            f"{text} has no time of day",
-            f"Add it with its time zone, such as {time:%Y-%m-%d} 14:30:00+01:00.",
+            f"{text} means another time in each run",
+            f'Use a fixed time. Now, it is "{times.local(moment.at, "auto")}".',
         )
-    if zone.isalpha():
-        raise ClusterError(
-            f"the time zone {zone} is ambiguous",
-            f"Replace it with the offset from UTC: {moment}+00:00 is UTC.",
-        )
-    if time.tzinfo is None:
-        raise ClusterError(f"{text} has no time zone", f"Add one: {text}+00:00 is UTC.")
-    return Target("time", f"{in_utc:%Y-%m-%d %H:%M:%S.%f+00}", timestamp=time.timestamp())
+    return at_time(moment.at)
+
+
+def at_time(at: float) -> Target:
+    return Target("time", f"{datetime.fromtimestamp(at, UTC):%F %T.%f+00}", timestamp=at)
