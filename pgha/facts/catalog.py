@@ -37,7 +37,9 @@ class CatalogRows(EachDatabase[list[Any]]):
         UNION ALL SELECT json_build_array({PARENTS}, db, inhrelid::int8, '', inhparent::int8)
         FROM pg_inherits, this
         UNION ALL SELECT json_build_array({SCHEMAS}, db, oid::int8, nspname) FROM pg_namespace, this
-        UNION ALL SELECT json_build_array({DATABASES}, 0, oid::int8, datname) FROM pg_database
+        UNION ALL SELECT json_build_array(
+            {DATABASES}, 0, oid::int8, datname, 0, 0, 0, pg_encoding_to_char(encoding))
+        FROM pg_database
     """  # noqa: S608  # only constants
 
 

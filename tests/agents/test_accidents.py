@@ -79,6 +79,19 @@ def test_finds_each_accident_and_nothing_else(server: Server, are_tables_older: 
     assert (result["notes"], result["gaps"]) == ([], {})
 
 
+def test_names_are_read_in_the_encoding_of_their_database(server: Server) -> None:
+    names = {"UTF8": "größe", "LATIN9": "€", "WIN1251": "заказы", "KOI8R": "счёт", "SQL_ASCII": "ä"}
+    server.start()
+    for encoding, name in names.items():
+        server.sql(f"""
+            CREATE DATABASE "{encoding}" ENCODING '{encoding}' TEMPLATE template0;
+            \\connect {encoding}
+            SET client_encoding = UTF8; CREATE TABLE "{name}" AS SELECT 1; DROP TABLE "{name}";
+        """)
+    _, result = server.search()
+    assert {each["database"]: each["name"][1] for each in result["accidents"]} == names
+
+
 def test_a_prepared_transaction_a_huge_record_and_a_database(server: Server) -> None:
     server.start()
     server.sql(TABLE.format("orders") + "CREATE DATABASE doomed")

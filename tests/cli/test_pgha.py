@@ -154,8 +154,7 @@ def test_without_a_cluster_a_command_says_how_to_get_one(home: Home) -> None:
 @pytest.mark.parametrize(
     ("content", "problem"),
     [
-        (b"\xef\xbb\xbfx = 1\n", "line 1: the file starts with a byte order mark"),
-        ("x = 1\n# Büro\n".encode("latin-1"), "line 2: the file is not UTF-8"),
+        (b"\xef\xbb\xbfx = 1\n", "line 1: invalid non-printable character U+FEFF"),
         (b'x = [\n    ("a", {})\n    ("b", {}),\n]\n', "line 2: 'tuple' object is not callable"),
         (b'x = [("a", {"x": 1 "y": 2})]\n', "line 1: invalid syntax. Perhaps you forgot a"),
         (b"x = 1\n    y = 2\n", "line 2: unexpected indent\n    HINT: Remove this line's indent"),

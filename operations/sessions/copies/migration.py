@@ -1,6 +1,5 @@
 """Run a migration on a copy of the newest data, and measure it."""
 
-import codecs
 import json
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -101,9 +100,7 @@ def _relations(observer: Database, is_main: bool) -> dict[int, log.Relation]:
 def of_file(path: Path) -> Migration:
     """Return the migration in a file for psql; raises ClusterError if it cannot be read."""
     try:
-        data = path.read_bytes()
-        is_wide = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-        text = data.decode("utf-16" if is_wide else "utf-8-sig")
+        text = path.read_bytes().decode("utf-8-sig")
         if "\0" in text:
             raise UnicodeError
     except OSError as error:

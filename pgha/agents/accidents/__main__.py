@@ -9,7 +9,7 @@ from typing import Any, TypedDict
 
 from ..common import formats
 from . import images, records
-from .catalog import CATALOGS, TABLES, Key, Pages, Row
+from .catalog import CATALOGS, DATABASES, TABLES, Key, Pages, Row
 from .detection import Detector
 from .search import Search
 from .segments import ProgramError, Segments
@@ -48,9 +48,10 @@ def main() -> None:
     files = {catalog: catalog for catalog in CATALOGS}
     for key in [key for key in live if key.catalog == TABLES and key.oid in CATALOGS]:
         files[live.pop(key).file] = key.oid
+    encodings = {key.oid: row.kind for key, row in live.items() if key.catalog == DATABASES}
     while True:  # more than once only if VACUUM FULL has rewritten a catalog several times
         decompress = source.decompress if request["version"] >= 16 else images.decompress
-        pages = Pages(request["version"], files, decompress)
+        pages = Pages(request["version"], files, encodings, decompress)
         detector = Detector(live, request["since"], request["until"])
         gaps = _read(source, names, Search(request["version"], pages, detector))
         if not pages.has_missed_a_file:

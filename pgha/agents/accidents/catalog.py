@@ -5,6 +5,7 @@ it has further changes of that page. So the old row is known for each change of 
 has not changed since then is in the catalog of the running cluster.
 """
 
+import codecs
 import re
 from bisect import bisect_left
 from collections import defaultdict
@@ -25,7 +26,7 @@ class Row(NamedTuple):
     """A row of one of the catalogs.
 
     + above: the schema of a table, or the parent in pg_inherits
-    + kind: relpersistence and relkind, such as "pr" for an ordinary table
+    + kind: relpersistence and relkind, such as "pr" for an ordinary table; a database's encoding
     + rows: PostgreSQL's estimate; negative without one
     """
 
@@ -60,13 +61,15 @@ class Pages:
     """Follows the pages of the catalogs.
 
     + files: the catalog in each file. A new database has the same files as its template.
+    + encodings: of the databases, by OID
     + decompress: returns the page of a record's compressed image
     """
 
     def __init__(
-        self, version: int, files: dict[int, int], decompress: Callable[[Record, Block], bytes]
-    ) -> None:
-        self.files, self._decompress = files, decompress
+        self, version: int, files: dict[int, int], encodings: dict[int, str],
+        decompress: Callable[[Record, Block], bytes],
+    ) -> None:  # fmt: skip
+        self.files, self._encodings, self._decompress = files, encodings, decompress
         self.has_missed_a_file = False
         self.invalidated: dict[int, int] = {}
         """By database, the LSN at which DROP DATABASE has made it unusable."""
@@ -97,7 +100,7 @@ class Pages:
         key = Key(catalog, database, unpack_from("=I", old or new or b"")[0])
         if catalog == DATABASES and new and unpack_from("=i", new, 80)[0] == BEING_DROPPED:
             self.invalidated.setdefault(key.oid, record.lsn)
-        change = Change(record.lsn, key, self._decode(catalog, old), self._decode(catalog, new))
+        change = Change(record.lsn, key, self._decode(key, old), self._decode(key, new))
         if catalog == TABLES:
             self._follow_rewrites(change.old, change.new)
         return change
@@ -121,21 +124,26 @@ class Pages:
             if database in (None, its_database):
                 del self._pages[its_database, number]
 
-    def _decode(self, catalog: int, values: bytes | None) -> Row | None:
+    def _decode(self, key: Key, values: bytes | None) -> Row | None:
         if not values:
             return None
         oid, parent = unpack_from("=II", values)
-        if catalog == PARENTS:
+        if key.catalog == PARENTS:
             return Row(oid, above=parent)
-        raw_name = values[4:68].partition(b"\0")[0]
-        try:
-            name = raw_name.decode()
-        except UnicodeDecodeError:
-            name = raw_name.decode("latin-1")
-        if catalog != TABLES:
+        codec = _codec(self._encodings.get(key.database, "UTF8"))
+        name = values[4:68].partition(b"\0")[0].decode(codec, "replace")
+        if key.catalog != TABLES:
             return Row(oid, name)
         schema, file, tablespace, rows, kind, is_partition = unpack_from(self._table_format, values)
         return Row(oid, name, schema, file, tablespace, kind.decode(), is_partition, rows)
+
+
+def _codec(encoding: str) -> str:
+    """Return Python's name for an encoding of PostgreSQL. It has none for SQL_ASCII."""
+    try:
+        return codecs.lookup(encoding.replace("WIN", "cp").replace("KOI8", "koi8_")).name
+    except LookupError:
+        return "utf-8"
 
 
 class History:

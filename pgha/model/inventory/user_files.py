@@ -10,8 +10,6 @@ from typing import Any
 from pgha.model.errors import ClusterError
 from pgha.model.inventory import project_folder
 
-BYTE_ORDER_MARK = b"\xef\xbb\xbf"
-
 
 def check(inventory: Path) -> None:
     """Refuse (ClusterError) a file that Python cannot read, and two addresses for one host."""
@@ -83,27 +81,15 @@ def check_file(path: Path) -> None:
     """Refuse (ClusterError) a file that Python cannot read. It may be missing."""
     if not path.is_file():
         return
-    content = path.read_bytes()
-    if content.startswith(BYTE_ORDER_MARK):
-        raise ClusterError(
-            f"{path}, line 1: the file starts with a byte order mark",
-            "Save it as UTF-8 without a byte order mark (BOM).",
-        )
-    try:
-        text = content.decode()
-    except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise ClusterError(
-            f"{path}, line {line}: the file is not UTF-8", "Save it in the encoding UTF-8."
-        ) from None
     with warnings.catch_warnings():
         # Python takes two items without a comma between them for a call, and only warns.
         warnings.filterwarnings("error", ".*you missed a comma", SyntaxWarning)
         try:
-            compile(text, path, "exec")
-        except (SyntaxError, ValueError) as error:  # ValueError: a null byte
-            line = getattr(error, "lineno", None) or 1
-            problem = getattr(error, "msg", None) or error
+            compile(path.read_text(encoding="utf-8"), path, "exec")
+        except (SyntaxError, ValueError) as error:
+            if not (line := getattr(error, "lineno", None)):  # another encoding, or a null byte
+                raise ClusterError(f"{path}: {error}", "Save it in the encoding UTF-8.") from None
+            problem = getattr(error, "msg", error)
             is_indented = problem == "unexpected indent"
             hint = "Remove this line's indentation." if is_indented else "Correct this line."
             raise ClusterError(f"{path}, line {line}: {problem}", hint) from None

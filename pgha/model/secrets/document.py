@@ -1,6 +1,5 @@
 """Read the YAML of the secrets. Errors give a position, since PyYAML's own would quote secrets."""
 
-import codecs
 import re
 import unicodedata
 from typing import Any
@@ -25,8 +24,6 @@ def load(content: bytes, source: str) -> dict[Any, Any]:
         values = yaml.safe_load(text)
     except yaml.MarkedYAMLError as error:
         raise _error(source, text, _position(error, text)) from None
-    except yaml.reader.ReaderError as error:
-        raise _error(source, text, error.position) from None
     except ValueError:  # a value looks like a date, but is none
         values = None
     if not isinstance(values, dict):
@@ -35,12 +32,14 @@ def load(content: bytes, source: str) -> dict[Any, Any]:
 
 
 def _decode(content: bytes, source: str) -> str:
-    is_utf16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))  # from PowerShell
+    """Return the text as YAML defines it, which includes the encodings of Windows."""
     try:
-        return content.decode("utf-16" if is_utf16 else "utf-8-sig")
-    except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise ClusterError(f"{source}, line {line}: not UTF-8", "Save it as UTF-8.") from None
+        return str(yaml.reader.Reader(content).prefix(len(content))).strip("\ufeff\0")
+    except yaml.reader.ReaderError as error:
+        if error.encoding == "unicode":
+            problem = f"character {error.position + 1} is a control character"
+            raise ClusterError(f"{source}: {problem}", "Delete it.") from None
+        raise ClusterError(f"{source} is not UTF-8", "Save it as UTF-8.") from None
 
 
 def _position(error: yaml.MarkedYAMLError, text: str) -> int:
@@ -55,8 +54,8 @@ def _error(source: str, text: str, index: int) -> ClusterError:
     place = f"{source}, line {len(lines)}, column {len(lines[-1]) + 1}"
     if character == "\t":
         return ClusterError(f"{place}: a tab", "Replace it with spaces.")
-    if re.match(rf"[{TYPOGRAPHIC}\x00-\x08\x0e-\x1f]", character):
-        name = unicodedata.name(character, "control character").lower()
+    if re.match(f"[{TYPOGRAPHIC}]", character):
+        name = unicodedata.name(character).lower()
         problem = f"{place}: the character U+{ord(character):04X} ({name})"
         return ClusterError(problem, "Delete it, or type a plain space, colon or quote instead.")
     return ClusterError(f"{place}: not valid YAML", FORM)

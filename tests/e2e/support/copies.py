@@ -21,6 +21,6 @@ def require_confinement(pgha, primary: str, folder: Path) -> None:
     ]
     output = pgha("psql", "--at", "latest", "app", *options)
     assert (output.count("ERROR:"), "archive off" in output) == (len(ways), True)
-    (folder / "new.sql").write_text("CREATE TABLE größe (id int);\r\n", "utf-16")
+    (folder / "new.sql").write_text("CREATE TABLE größe (id int);\r\n", "utf-8-sig")
     assert pgha("try", str(folder / "new.sql")).endswith("no table would be blocked\n")
     assert bed.sql(primary, "\\c app\nSELECT count(*) FROM pg_class WHERE relname ^@ 'gr'") == "0"

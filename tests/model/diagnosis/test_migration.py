@@ -197,6 +197,7 @@ def test_a_limit_has_many_spellings(text):
     [
         (b"\xe4", "not text in UTF-8"),
         (b"a\0", "not text in UTF-8"),
+        ("SELECT".encode("utf-16"), "not text in UTF-8"),
         (b"\xef\xbb\xbf\n", "is empty"),
     ],
 )

@@ -17,7 +17,6 @@ from pgha.model.secrets.document import load
             "  app: \u201cf4KeZz\u201d",
             "column 8: the character U+201C (left double quotation mark)",
         ),
-        ("  app: f4\x1bKeZz", "column 10: the character U+001B (control character)"),
         ("  app: 'f4KeZz", "column 8: not valid YAML"),
         ("  app: *f4KeZz", "column 8: not valid YAML"),
         ("app:f4KeZz", "column 1: not valid YAML"),
@@ -27,6 +26,12 @@ def test_an_error_has_the_position_and_no_secret(line: str, problem: str) -> Non
     with pytest.raises(ClusterError) as caught:
         load(f"roles:\n{line}\nrewind: f4KeZz\n".encode(), "secrets.yml")
     assert caught.value.problem == f"secrets.yml, line 2, {problem}"
+
+
+def test_a_control_character_is_refused_without_the_secret() -> None:
+    with pytest.raises(ClusterError) as caught:
+        load(b"app: f4\x1bKeZz", "secrets.yml")
+    assert caught.value.problem == "secrets.yml: character 8 is a control character"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])

@@ -93,7 +93,7 @@ def test_refuses_a_binary_file(tmp_path: Path) -> None:
     path = tmp_path / "secrets.yml"
     path.write_bytes(b"app: \xff\xfe")
     path.chmod(0o600)
-    with pytest.raises(ClusterError, match="line 1: not UTF-8"):
+    with pytest.raises(ClusterError, match="is not UTF-8"):
         read_file(path)
 
 
