@@ -256,8 +256,13 @@ def _id(values: Mapping[str, Any]) -> str:
 def _check_password(what: str, value: Any) -> None:
     if not isinstance(value, str | None):
         raise ClusterError(f"{what} is not text in YAML", "Write a strong value in single quotes.")
-    if value is None or "\n" in value or PLACEHOLDER.fullmatch(value):
+    if value is None or PLACEHOLDER.fullmatch(value):
         raise ClusterError(f"{what} is missing or a placeholder", "Set it to a strong value.")
+    if "\n" in value:
+        raise ClusterError(
+            f"{what} contains a line break",
+            "Write a strong value on one line, in single quotes. YAML's | and > add a line break.",
+        )
     if len(value) < SHORTEST:
         raise ClusterError(
             f"{what} is shorter than {SHORTEST} characters", "Set it to a strong value."

@@ -18,6 +18,7 @@ from pgha.model.secrets import (
     to_deploy,
     validate,
 )
+from pgha.model.secrets.document import load
 from pgha.model.secrets.store import create, read_file, replace, text
 from pgha.model.tls import CertificateAuthority
 from tests.support.clusters import APP_PASSWORD, CA, OTHER_CA, SECRETS, STAGES
@@ -57,6 +58,13 @@ def test_refuses_a_placeholder(value: Any, name: str) -> None:
 @pytest.mark.parametrize("value", ["Tr0ub4dor&3{x}!", "p<w>Zk93jx8sQ", "S3cret@example.com"])
 def test_accepts_a_password_with_parts_of_a_placeholder(value: str) -> None:
     assert validate(VALID | {"roles": {"app": value}}).role("app") == value
+
+
+@pytest.mark.parametrize("block", "|>")
+def test_refuses_a_block_of_yaml_for_its_line_break(block: str) -> None:
+    roles = load(f"app: {block}\n  f4Ke-app-0123Zz\n".encode(), "secrets.yml")
+    with pytest.raises(ClusterError, match="app contains a line break"):
+        validate(VALID | {"roles": roles})
 
 
 def test_refuses_a_short_secret() -> None:
