@@ -6,14 +6,15 @@ from pgha.model.cluster import Node
 from pgha.model.secrets import Secrets
 from pgha.model.tls import ETCD_PEER_NAME
 from pgha.operations import run
-from pgha.operations.etcd import auth, members, outdated, peers
+from pgha.operations.etcd import auth, members, outdated
+from pgha.operations.migrations import etcd_peers
 
 
 def deploy(node: Node, secrets: Secrets) -> None:
     """Make this host a healthy member of an etcd cluster that requires authentication."""
     auth.update_credentials(node=node, secrets=secrets, may_wait=True)
     outdated.remove(node=node)
-    peer_name = ETCD_PEER_NAME if node.name in peers.decide(node).strict else ""
+    peer_name = ETCD_PEER_NAME if node.name in etcd_peers.decide(node).strict else ""
     members.start(node=node, peer_name=peer_name)
     for member in host.loop(list(node.cluster.etcd_members)):
         if member.name == node.name:

@@ -18,7 +18,7 @@ from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 from pyinfra.api.exceptions import ConnectError
 
-from pgha.facts.etcd import EtcdMembers, EtcdVotes
+from pgha.facts.etcd import DROP_IN, EtcdMembers, EtcdVotes
 from pgha.facts.files import ComponentState, FilesAndUnits
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
@@ -42,7 +42,6 @@ from pgha.operations.util.reading import read
 from pgha.operations.util.wait import look_at, retry, wait_until
 
 UNIT = "etcd.service"
-DROP_IN = f"/etc/systemd/system/{UNIT}.d/pgha.conf"
 # A first start takes as long as the slowest disk needs; a restart takes two seconds.
 HEALTHY_SECONDS = 120.0
 BARE = EtcdLocal(has_data=False, formed=False)

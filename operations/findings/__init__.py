@@ -23,6 +23,7 @@ from pgha.model.cluster import ARCHIVE_PUSH, SOCKET_DIR, Cluster, Node
 from pgha.model.settings.databases import present
 from pgha.model.text import some
 from pgha.operations import Commands, operation, run
+from pgha.operations.migrations import old_programs
 from pgha.operations.pgbackrest.hosts import SPOOL, push_configs
 from pgha.operations.util import files, programs, services
 from pgha.operations.util.files import Directory, File
@@ -30,7 +31,6 @@ from pgha.operations.util.reading import read, read_if_up
 
 OF_SERVER = ("connections", "locks", "transactions", "logins", "configuration", "replication")
 OF_DATABASE = ("sequences", "tables")
-RELEASED = "/usr/local/lib/pgha-findings"
 UNIT = "pgha-findings.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 TIMER = f"{VERIFICATION}.timer"
@@ -45,7 +45,7 @@ def install(node: Node) -> Commands:
     service = files.render("findings/pgha-verify-pages.service.j2", program=PROGRAM)
     state = Directory(STATE, "postgres", "postgres")
     desired: list[File | Directory] = [state, *program_files(node), File(SERVICE_FILE, service)]
-    then = f"{programs.remove_others(agent, RELEASED)} && systemctl daemon-reload"
+    then = f"{programs.remove_others(agent, old_programs.FINDINGS)} && systemctl daemon-reload"
     if schedule:
         timer = files.render("findings/pgha-verify-pages.timer.j2", schedule=schedule)
         desired.append(File(TIMER_FILE, timer, check=files.CALENDAR_CHECK))

@@ -9,10 +9,10 @@ from pyinfra.api import StringCommand
 from pgha.facts.footprint import AllPackages, HostOrigins, Origins
 from pgha.facts.packages import InstalledPackages
 from pgha.model.cluster import Node
-from pgha.model.deploy import footprint
 from pgha.model.deploy.footprint import ACCOUNTS, FILE, ORIGINALS, Footprint
 from pgha.model.tls import CA_FILE
 from pgha.operations import Commands, operation
+from pgha.operations.migrations import footprint
 from pgha.operations.packages import apt, diversions
 from pgha.operations.util import files
 from pgha.operations.util.errors import readable

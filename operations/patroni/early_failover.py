@@ -18,6 +18,7 @@ from pgha.model.cluster import ARCHIVE_PUSH, SOCKET_DIR, Node
 from pgha.model.secrets import Secrets
 from pgha.model.tls import CA_FILE, ServiceIdentity
 from pgha.operations import Commands, operation, run
+from pgha.operations.migrations import old_programs
 from pgha.operations.util import files, programs, services, textfiles
 from pgha.operations.util.files import File
 from pgha.operations.util.reading import read_if_up
@@ -25,7 +26,7 @@ from pgha.operations.util.reading import read_if_up
 UNIT = status.UNIT
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
 PROGRAM = "/usr/local/bin/pgha-early-failover"
-RELEASED, STATE = "/usr/local/lib/pgha-early-failover", str(Path(fence.FILE).parent)
+STATE = str(Path(fence.FILE).parent)
 RUNTIME = str(Path(status.METRICS).parent)
 BLOCKED_HINT = 'Bring that member back, or see "No member is promoted" in docs/failover.md.'
 FAILING_HINT = 'Run `pgha deploy`. If that lasts, see "The gate is failing" in docs/failover.md.'
@@ -76,7 +77,7 @@ def _apply(node: Node, secrets: Secrets) -> Commands:
     """Write the files. The running service reads its settings again by itself."""
     desired = _desired_files(node, secrets)
     restart_for = [file.path for file in desired if file.path != settings.FILE]
-    then = programs.remove_others(early_failover, RELEASED)
+    then = programs.remove_others(early_failover, old_programs.EARLY_FAILOVER)
     yield from services.apply(UNIT, desired, restart_for, reload="true", then=then)
 
 

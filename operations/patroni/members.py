@@ -25,6 +25,7 @@ from pgha.model.secrets import Secrets
 from pgha.model.systems.versions import Feature
 from pgha.model.tls import CA_FILE, ServiceIdentity
 from pgha.operations import Commands, operation, packages
+from pgha.operations.migrations.old_programs import REWIND_RELAY
 from pgha.operations.patroni import early_failover, site, wal_directory
 from pgha.operations.postgresql import SYSTEM_ROLES, deleted_roles
 from pgha.operations.util import files
@@ -34,7 +35,6 @@ from pgha.operations.util.wait import look_at, wait_until
 
 UNIT, WAIT_NEW_LEADER = "patroni.service", "/usr/local/sbin/pgha-wait-new-leader"
 PG_REWIND = "/usr/local/bin/pgha-pg-rewind"
-RELEASED_RELAY = "/usr/local/lib/pgha-rewind.py"  # version 0.3 has run pg_rewind through it
 # In all other states, a member copies the database, recovers from a crash, rewinds, starts or
 # stops. This may take hours, and there are no sessions that read or write.
 IDLE = frozenset({"running", "streaming"})
@@ -83,7 +83,7 @@ def configure(node: Node, secrets: Secrets) -> Commands:
         if not files.is_running(current, UNIT):
             yield StringCommand(f"systemctl unmask {UNIT} && systemctl enable {UNIT}")
         if changed or _needs_reload(current, node):
-            reload = f"rm -f {RELEASED_RELAY} && systemctl daemon-reload && systemctl reload {UNIT}"
+            reload = f"rm -f {REWIND_RELAY} && systemctl daemon-reload && systemctl reload {UNIT}"
             yield from files.write_and_run(changed, reload)
         else:
             host.noop("already running with this configuration")

@@ -18,13 +18,14 @@ from pgha.model.secrets import Secrets
 from pgha.model.systems.versions import Feature
 from pgha.model.tls import ServiceIdentity
 from pgha.operations import Commands, operation, packages, run
+from pgha.operations.migrations import old_programs
 from pgha.operations.util import files, programs, services, textfiles
 from pgha.operations.util.files import File
 from pgha.operations.util.reading import read_if_up
 
 UNIT = "pgha-site.service"
 UNIT_FILE = f"/etc/systemd/system/{UNIT}"
-RELEASED, STATE = "/usr/local/lib/pgha-site", "/var/lib/pgha-site"
+STATE = "/var/lib/pgha-site"
 
 
 def read_sites(cluster: Cluster) -> Sites | None:
@@ -78,14 +79,14 @@ def start(node: Node, secrets: Secrets) -> Commands:
         unit = File(UNIT_FILE, files.render("patroni/pgha-site.service.j2", program=PROGRAM))
         desired = [*_program(node, secrets), unit]
         paths = [file.path for file in desired if file.path != settings.FILE]
-        then = programs.remove_others(site_guard, RELEASED)
+        then = programs.remove_others(site_guard, old_programs.SITE_GUARD)
         yield from services.apply(UNIT, desired, paths, reload="true", is_simple=True, then=then)
     elif UNIT_FILE in files.read([], also=[UNIT_FILE])["paths"]:
         link = QuoteString(textfiles.path(node, "site"))
         yield StringCommand(
             f"{AS_OWNER}systemctl disable --now {UNIT} && as_owner rm -f", link,
-            f"&& rm -rf {PROGRAM} {programs.LIBRARY}/site_guard-* {RELEASED} {STATE}",
-            settings.FILE, UNIT_FILE,
+            f"&& rm -rf {PROGRAM} {programs.LIBRARY}/site_guard-* {old_programs.SITE_GUARD}",
+            STATE, settings.FILE, UNIT_FILE,
         )  # fmt: skip
     else:
         host.noop("there is no other site")

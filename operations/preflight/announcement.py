@@ -1,6 +1,5 @@
 """Print what a deploy will change, and what that costs, before it starts."""
 
-from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace
 
@@ -8,7 +7,7 @@ from pyinfra.api.exceptions import ConnectError
 
 from pgha.facts.patroni import PatroniConfig, PatroniStatus
 from pgha.facts.pgbouncer import PoolLimit
-from pgha.facts.postgresql import AdmittedLogins, ParameterValues, RestartParameters
+from pgha.facts.postgresql import ParameterValues, RestartParameters
 from pgha.model.cluster import Cluster, Node
 from pgha.model.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, plan
 from pgha.model.inventory import zones
@@ -19,9 +18,9 @@ from pgha.model.settings.parameters import ON, for_log_files
 from pgha.model.settings.types import Effect
 from pgha.model.systems import versions
 from pgha.model.tasks import RENEWAL, command
-from pgha.model.text import listed, printable, some
+from pgha.model.text import listed, some
 from pgha.operations import own_steps, packages, run
-from pgha.operations.etcd import peers
+from pgha.operations.migrations import etcd_peers, network_rules
 from pgha.operations.packages import side_effects
 from pgha.operations.patroni.dynamic_config import due_restarts
 from pgha.operations.pgbackrest import restore_test
@@ -75,9 +74,9 @@ def announce(node: Node) -> None:
         groups |= deleted_roles.plan(node)
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
-    if run.includes_phase("etcd") and (names := peers.decide(node).restarting):
+    if run.includes_phase("etcd") and (names := etcd_peers.decide(node).restarting):
         groups.setdefault(Effect.ETCD, []).append(f"{listed(names)}: accept only members as peers")
-    if clients := _read_locked_out(node):
+    if clients := network_rules.locked_out(node):
         groups[LOCKS_OUT] = [*clients, "to keep one, first add a rule without networks for it"]
     lines = [f"This deploy of cluster {node.cluster.general.name}"]
     for cost, changes in groups.items():
@@ -167,22 +166,6 @@ def _ask(groups: Mapping[str, list[str]], roles: list[str]) -> None:
             warn(f"This deploy restores the access of {groups[deleted_roles.RETURNS][0]}")
         if LOCKS_OUT in groups:
             warn("The clients above cannot log in through HAProxy after this deploy")
-
-
-def _read_locked_out(node: Node) -> list[str]:
-    """Return the clients that a member of this run admits only through a rule for a network."""
-    cluster, clients = node.cluster, Counter[str]()
-    if not (cluster.direct_client_networks and run.includes_phase("patroni")):
-        return []
-    for name in (member.name for member in cluster.postgres_members if member.name in applied):
-        if admitted := read_if_up(AdmittedLogins, name, **node.server):
-            known = (logins.Login(*fields) for fields in admitted["logins"])
-            for login in logins.locked_out(cluster, admitted["lines"], known):
-                clients[f"role {login.role} in database {login.database}"] += login.sessions
-    return [
-        printable(name) + (" (connected now)" if sessions else "")
-        for name, sessions in clients.most_common()
-    ]
 
 
 def _read_pool_limit(node: Node) -> int | None:

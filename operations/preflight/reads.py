@@ -23,7 +23,7 @@ from pgha.facts.tls import TrustedServers
 from pgha.facts.together import Request
 from pgha.model.cluster import Node
 from pgha.operations import packages, run
-from pgha.operations.etcd import peers
+from pgha.operations.migrations import etcd_peers
 from pgha.operations.patroni import dynamic_config, limits
 from pgha.operations.pgbackrest import restore_test
 from pgha.operations.postgresql import SYSTEM_ROLES
@@ -62,7 +62,7 @@ def known_files() -> Request:
 
 def _of_etcd(node: Node) -> list[Request]:
     endpoints = {"endpoints": node.cluster.etcd_endpoints}
-    requests: list[Request] = [(EtcdVotes, endpoints), peers.request(node)]
+    requests: list[Request] = [(EtcdVotes, endpoints), etcd_peers.request(node)]
     if run.first_of(node.cluster.etcd_members):
         requests += [
             (EtcdAuthEnabled, {**endpoints, "member": node.name}),

@@ -48,14 +48,14 @@ def of(package: ModuleType, launcher: str, has_patroni: bool = True) -> list[Fil
     return [*desired, File(launcher, script, mode="755", check=check)]
 
 
-def remove_others(package: ModuleType, released: str = "") -> str:
+def remove_others(package: ModuleType, old: str = "") -> str:
     """Return a command that removes all other versions. Run it when the launcher is in place.
 
-    + released: the folder that version 0.3 has used
+    + old: one more folder, from operations/migrations/old_programs.py
     """
     folder = _folder(package)
     others = f"{folder.rpartition('-')[0]}-*"
-    return f'for each in {others} {released}; do [ "$each" = {folder} ] || rm -rf "$each"; done'
+    return f'for each in {others} {old}; do [ "$each" = {folder} ] || rm -rf "$each"; done'
 
 
 def _folder(package: ModuleType) -> str:

@@ -12,6 +12,7 @@ from pgha.model.safety import EtcdMember
 from pgha.model.tls import CA_FILE, ETCD_PEER_NAME, PATRONI_CURL, ServiceIdentity
 
 T = TypeVar("T")
+DROP_IN = "/etc/systemd/system/etcd.service.d/pgha.conf"
 
 
 class _Etcdctl(Fact[T]):

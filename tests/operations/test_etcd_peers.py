@@ -8,7 +8,8 @@ from pgha.facts.etcd import AcceptedPeers, EtcdMembers
 from pgha.model.errors import ClusterError
 from pgha.model.safety import EtcdMember
 from pgha.model.tls import ETCD_PEER_NAME, client_certificate, utc_now
-from pgha.operations.etcd import members, peers
+from pgha.operations.etcd import members
+from pgha.operations.migrations import etcd_peers
 from tests.support import harness
 from tests.support.cases import FOLDER, read_case
 from tests.support.clusters import CA, cluster_with
@@ -25,13 +26,15 @@ def decide(monkeypatch):
         votes = {f"https://10.0.0.{n}:2379": True for n in healthy}
         state = dict(zip(NAMES, states.split(), strict=True))
         monkeypatch.setattr(
-            peers, "read_if_up", lambda _, name, **__: state[name].strip("?") or None
+            etcd_peers, "read_if_up", lambda _, name, **__: state[name].strip("?") or None
         )
-        monkeypatch.setattr(peers, "read", lambda f, *_, **__: known if f is EtcdMembers else votes)
+        monkeypatch.setattr(
+            etcd_peers, "read", lambda f, *_, **__: known if f is EtcdMembers else votes
+        )
         run = SimpleNamespace(active_hosts=lambda: active, includes_phase=lambda _: issues)
-        monkeypatch.setattr(peers, "run", run)
+        monkeypatch.setattr(etcd_peers, "run", run)
         node = SimpleNamespace(cluster=CLUSTER, platform=harness.PLATFORMS["debian"])
-        return vars(peers.decide)["__wrapped__"](node)
+        return vars(etcd_peers.decide)["__wrapped__"](node)
 
     return decide
 

@@ -12,11 +12,12 @@ from pgha.facts import membership
 from pgha.facts.footprint import MatchingPaths
 from pgha.facts.foreign import HEADER
 from pgha.model.cluster import Node
-from pgha.model.deploy.footprint import FIREWALL, Footprint, guess, unneeded
+from pgha.model.deploy.footprint import FIREWALL, Footprint, unneeded
 from pgha.model.deploy.membership import ListedHost
 from pgha.model.tls import DIRECTORY
 from pgha.operations import haproxy
 from pgha.operations.firewall import firewalld
+from pgha.operations.migrations.footprint import guess
 from pgha.operations.monitoring.server import ALERTMANAGER_CONFIG
 from pgha.operations.pgbackrest.clones import HOME
 from pgha.operations.procedures.leaving import services, traces

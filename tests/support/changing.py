@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from unittest.mock import ANY
 
+from pgha.facts.etcd import DROP_IN
 from pgha.facts.files import ComponentState, PathState, UnitState
 from pgha.facts.host import DataDirectory
 from pgha.facts.patroni import Applied
@@ -17,7 +18,6 @@ from pgha.model.postgres.patroni_config import APPLIED, dynamic_configuration
 from pgha.model.safety import PatroniMember
 from pgha.model.systems.sizing import Hardware
 from pgha.operations import run
-from pgha.operations.etcd.members import DROP_IN
 from tests.support.clusters import ADDRESSES
 from tests.support.simulation import PREFIX, Simulation
 

@@ -7,17 +7,17 @@ from fnmatch import fnmatch
 from pgha.agents.early_failover.settings import FILE as GATE_SETTINGS
 from pgha.agents.findings import model
 from pgha.agents.site_guard.settings import FILE as SITE_SETTINGS
+from pgha.facts.etcd import DROP_IN as ETCD_DROP_IN
 from pgha.facts.footprint import MatchingPaths
 from pgha.model.cluster import ETCDCTL, Node
 from pgha.model.procedures import adopt
 from pgha.model.procedures.upgrade import major
 from pgha.model.tls import DIRECTORY
 from pgha.operations import findings, haproxy, keepalived, pgbouncer, system
-from pgha.operations.etcd import members as etcd
+from pgha.operations.migrations import old_programs
 from pgha.operations.monitoring import server as prometheus
 from pgha.operations.packages import apt
 from pgha.operations.patroni import early_failover, failover_slots, site
-from pgha.operations.patroni.members import RELEASED_RELAY
 from pgha.operations.pgbackrest import claim, clones, hosts, repositories, turns
 from pgha.operations.pgbackrest.repositories import UNITS
 from pgha.operations.util.errors import readable
@@ -32,8 +32,6 @@ STAMP = "/var/lib/systemd/timers/stamp-"  # of a timer's last run
 # What the test of a major upgrade leaves beside the restored copy.
 MEMBER_AGENTS = [f"{LIBRARY}/{name}-*" for name in ("early_failover", "findings", "site_guard")]
 UPGRADE_TEST = ("upgrade-test*", "pg_upgrade.out", "delete_old_cluster.sh", "update_extensions.sql")
-# Where version 0.3 has its programs.
-RELEASED = (early_failover.RELEASED, site.RELEASED, findings.RELEASED, RELEASED_RELAY)
 
 
 @dataclass(frozen=True)
@@ -85,10 +83,10 @@ def of(node: Node) -> dict[str, Traces]:
              f"{home}/.config/patroni/patronictl.yaml", "/root/.config/patroni/patronictl.yaml",
              major.WORK, "/run/pgha-upgrade", *MEMBER_AGENTS, early_failover.STATE,
              early_failover.RUNTIME, site.STATE, "/run/pgha-site", model.SETTINGS, model.STATE,
-             *RELEASED, GATE_SETTINGS, SITE_SETTINGS, f"{STAMP}{findings.TIMER}"),
+             *old_programs.ALL, GATE_SETTINGS, SITE_SETTINGS, f"{STAMP}{findings.TIMER}"),
         ),
         "etcd": Traces(
-            (etcd.DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)
+            (ETCD_DROP_IN, environment, f"{environment}-start", ETCDCTL), (f"{DIRECTORY}/etcd",)
         ),
         HOST: Traces(
             (f"{UNITS}/pgha-*", "/usr/local/bin/pgha-*",

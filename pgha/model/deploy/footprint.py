@@ -28,12 +28,6 @@ ACCOUNTS = {
 }
 # The comment of a user that was kept for backups. So the next footprint has this user again.
 KEPT_USER = "owns the backups of a destroyed pgha cluster"
-# What many hosts have for purposes of their own.
-GENERAL = frozenset({
-    "ca-certificates", "chrony", "curl", "dnf-plugins-core", "epel-release", "firewalld",
-    "openssh-client", "openssh-clients", "procps", "python3-dnf-plugin-versionlock",
-    "dbus", "nftables", "python3", "python3.12", "tar",
-})  # fmt: skip
 
 
 @dataclass(frozen=True)
@@ -53,20 +47,6 @@ class Footprint:
 
     def text(self) -> str:
         return json.dumps(asdict(self), sort_keys=True) + "\n"
-
-
-def guess(software: Collection[str], logged: Collection[str], system: Collection[str]) -> Footprint:
-    """Return the footprint of a host whose first deploy has not written one.
-
-    + software: the packages that a deploy needs on this host
-    + logged: the packages that deploys have installed, as far as the package manager's log goes
-    + system: the accounts that have the ID of a system user
-    """
-    packages = {*logged}
-    if not any(name.startswith(("etcd", "haproxy", "pgbackrest")) for name in packages):
-        packages |= {*software} - GENERAL  # the log no longer has the first deploy
-    accounts = [name for name in ACCOUNTS if name in system]
-    return Footprint(sorted(packages), accounts, [] if "firewalld" in packages else [FIREWALL])
 
 
 def unneeded(own: Footprint, installed: Collection[str]) -> list[str]:

@@ -18,6 +18,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.hosts import Host
 from pgha.model.secrets import Secrets
 from pgha.model.settings import COMPONENTS, EFFECTS
+from pgha.model.settings.databases import Role
 from pgha.model.settings.types import Effect
 from pgha.model.tasks import command
 from pgha.model.tls import DIRECTORY
@@ -89,9 +90,14 @@ def version() -> str:
 def parse(text: str) -> Record | None:
     """Return the record in a file's text, or None if there is none that can be read."""
     try:
-        return Record(**json.loads(text))
+        record = Record(**json.loads(text))
     except (ValueError, TypeError):
         return None
+    # A field that the record lacks has its default, and must not look like a changed setting.
+    roles, defaults = record.settings.get("postgresql_roles", {}), Role().model_dump(mode="json")
+    for name in roles:
+        roles[name] = defaults | roles[name]
+    return record
 
 
 def check(applied: Record, wanted: Record) -> None:

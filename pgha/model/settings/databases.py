@@ -39,10 +39,7 @@ Limit = Annotated[
     Annotated[int, Field(strict=True, ge=0)] | None,
     Field(description="a number of connections without quotes, 0 or more, or None"),
 ]
-# The records of earlier releases lack such a key, and must not look like other settings.
-LaterFlag = Annotated[
-    bool, Field(strict=True, description="True or False", exclude_if=lambda is_set: not is_set)
-]
+Flag = Annotated[bool, Field(strict=True, description="True or False")]
 
 
 class Item(BaseModel):
@@ -63,14 +60,14 @@ T = TypeVar("T", bound=Item)
 class Role(Item):
     """A role. If it can log in, its password is in the secrets file, unless it keeps its own."""
 
-    login: bool = Field(default=True, strict=True, description="True or False")
+    login: Flag = True
     member_of: Names = ()
     connection_limit: Limit = None
     parameters: Parameters = {}
-    replication: bool = Field(default=False, strict=True, description="True or False")
-    createdb: LaterFlag = False
-    bypassrls: LaterFlag = False
-    keep_password: LaterFlag = False
+    replication: Flag = False
+    createdb: Flag = False
+    bypassrls: Flag = False
+    keep_password: Flag = False
 
     @property
     def has_secret(self) -> bool:

@@ -60,7 +60,6 @@ def test_a_role_can_keep_a_password_that_the_secrets_lack() -> None:
     other = stored(verifier("short"))
     assert refusal(other, keep_password=True) == ""
     assert refusal(other, applied=page({"zabbix": {"keep_password": True}}, {})) != ""
-    assert "keep_password" not in record.settings(cluster_with())["postgresql_roles"]["app"]
     with pytest.raises(ClusterError, match="health checks need the password of app"):
         cluster_with(postgresql_roles={"app": {"keep_password": True}})
 

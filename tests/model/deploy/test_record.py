@@ -79,3 +79,10 @@ def test_an_older_version_of_this_project_is_refused(old: str, new: str, applied
     record.check(replace(applied, version=new), replace(applied, version=old))
     with pytest.raises(ClusterError, match=f"with version {old} .* older version {new}"):
         record.check(replace(applied, version=old), replace(applied, version=new))
+
+
+def test_a_field_that_a_recorded_role_lacks_is_no_change() -> None:
+    wanted = record.Record(settings=record.settings(cluster_with()))
+    older = wanted.text().replace('"bypassrls": false, ', "")
+    assert older != wanted.text()
+    assert record.parse(older) == wanted

@@ -1,4 +1,4 @@
-"""Which etcd members accept only other members on their peer port.
+"""Up to 0.3: etcd members accept each certificate of the CA on their peer port.
 
 That port needs no password, and other services on the host have certificates of the same CA. So a
 member requires ETCD_PEER_NAME in the certificates of its peers. It would reject a member whose
@@ -8,12 +8,11 @@ begins to require the name only in a run that has given it to all members before
 
 from typing import NamedTuple
 
-from pgha.facts.etcd import AcceptedPeers, EtcdMembers, EtcdVotes
+from pgha.facts.etcd import DROP_IN, AcceptedPeers, EtcdMembers, EtcdVotes
 from pgha.facts.together import Request
 from pgha.model.cluster import Cluster, Node
 from pgha.model.safety import would_lose_quorum
 from pgha.operations import run
-from pgha.operations.etcd.members import DROP_IN
 from pgha.operations.util.reading import read, read_if_up
 from pgha.operations.util.run_state import once
 
