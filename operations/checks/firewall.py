@@ -122,7 +122,7 @@ def cloud_init(_: Cluster, found: Mapping[str, str]) -> CheckResult | None:
     Do: See "firewalld and cloud-init" in docs/troubleshooting.md.
     """
     texts = {
-        "removed": "cloud-init was removed from {}, as deploys up to version 0.2 did for firewalld",
+        "removed": "cloud-init was removed from {} when firewalld was installed",
         "conflicts": "{} may boot without firewall or network: firewalld and cloud-init conflict",
     }
     evidence = "; ".join(texts[state].format(name) for name, state in found.items())
