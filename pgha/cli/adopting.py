@@ -76,10 +76,8 @@ def _repository_path(folder: Path, user: str) -> str:
 def _read(address: str, user: str) -> OldHost:
     fact = HostBeforeAdoption()
     command = f"sudo -n {MARKING_SHELL} -c {shlex.quote(str(fact.command(REPOSITORY)))}"
-    check = ssh.default_checking("-l", user, address)
     done = subprocess.run(
-        ["ssh", "-T", "-o", f"ConnectTimeout={ssh.CONNECT_SECONDS}",
-         "-o", f"StrictHostKeyChecking={check}", "-l", user, address, command],
+        ["ssh", "-T", f"-oConnectTimeout={ssh.CONNECT_SECONDS}", "-l", user, address, command],
         stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
     )  # fmt: skip
     old = fact.process(done.stdout.splitlines()) if done.returncode == 0 else None
