@@ -93,20 +93,15 @@ def report_closed_connections() -> None:
         setattr(SSHConnector, name, reporting()(getattr(SSHConnector, name)))
 
 
-def log_in_with_ssh(start: Callable[[Host], Master | dict[str, str]]) -> None:
-    """Send pyinfra's commands through a master of ssh. Without one, paramiko gets further data."""
-    log_in_with_paramiko = SSHConnector._connect
+def log_in_with_ssh(start: Callable[[Host], Master]) -> None:
+    """Send pyinfra's commands through a master of ssh."""
 
     def connect(self: Any) -> None:
-        login = start(self.host)
-        if isinstance(login, Master):
-            self.client = SSHClient()
-            self.client._transport = ThroughSsh(login.control, login.lifeline)
-            if self.data["ssh_forward_agent"]:  # sshd keeps it for all later commands
-                self.client._transport.open_session().request_forward_agent(None)
-        else:
-            self.data.update(login)
-            log_in_with_paramiko(self)
+        master = start(self.host)
+        self.client = SSHClient()
+        self.client._transport = ThroughSsh(master.control, master.lifeline)
+        if self.data["ssh_forward_agent"]:  # sshd keeps it for all later commands
+            self.client._transport.open_session().request_forward_agent(None)
 
     SSHConnector._connect = connect  # type: ignore[method-assign]
 

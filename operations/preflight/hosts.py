@@ -21,7 +21,7 @@ from pgha.model.text import listed
 from pgha.operations import run
 from pgha.operations.internals import patches, runs
 from pgha.operations.secrets import secrets_source
-from pgha.operations.util import connection, hanging, inventories
+from pgha.operations.util import connection, hanging, inventories, ssh, ssh_prompts
 from pgha.operations.util.errors import report_errors
 from pgha.operations.util.reading import read
 from pgha.operations.util.screen import tell
@@ -78,7 +78,8 @@ def _refuse_without_hosts() -> NoReturn:
     down = connection.down()
     problems = [f"could not connect to {name}: {reason}" for name, reason in down.items()]
     if problems:
-        raise ClusterError(problems[0], "Try ssh to it as the deploying user.", problems[1:])
+        hint = ssh.hint(" ".join(problems), "Try ssh to it as the deploying user.")
+        raise ClusterError(problems[0], hint, problems[1:])
     raise ClusterError(
         f"this run has no host of {listed(run.task().uses)}", "Leave out --limit and --exclude."
     )
@@ -108,7 +109,7 @@ def _connect(hosts: list[Connection], is_hasty: bool) -> None:
     while waiting := [each for each in attempts if not each.dead]:
         is_late = is_hasty and 2 * sum(host.connected for host in hosts) >= len(hosts)
         seconds = max(LATE_SECONDS, time.monotonic() - began) if is_late else None
-        if not gevent.wait(waiting, seconds, count=1):
+        if not gevent.wait(waiting, seconds, count=1) and not ssh_prompts.needs_user():
             gevent.killall(waiting)
             for each in waiting:
                 connection.give_up(attempts[each], f"no answer in {time.monotonic() - began:.0f} s")
@@ -155,4 +156,5 @@ def _missing(name: str, problem: str) -> ClusterError:
         hint = f"Bring it back, or add --exclude {name} to continue without it."
     else:
         hint = "Bring it back. If it is lost, replace it: see docs/hosts.md."
-    return ClusterError(f"`{command(task.name)}` needs {name}, but {problem}", hint)
+    problem = f"`{command(task.name)}` needs {name}, but {problem}"
+    return ClusterError(problem, ssh.hint(problem, hint))

@@ -29,7 +29,7 @@ from pgha.operations import preflight, run
 from pgha.operations.internals import runs, transport
 from pgha.operations.internals.patches import ASKPASS
 from pgha.operations.preflight import hosts
-from pgha.operations.util import connection, ssh
+from pgha.operations.util import connection, ssh, ssh_prompts
 from pgha.operations.util.failures import AGAIN, ProgramError
 from pgha.operations.util.screen import Screen, begin
 
@@ -86,7 +86,9 @@ def require_host(cluster: Cluster, name: str, group: str = "") -> Host:
     return cluster.host(name)
 
 
-def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> str:
+def find(
+    candidates: Sequence[Host], test: str = "true", problem: str = "", is_repeated: bool = False
+) -> str:
     """Return the first host on which a command succeeds. It does not wait for the others.
 
     + test: can contain {address}
@@ -98,10 +100,6 @@ def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> s
         script = test.format(address=host.address)
         script += f" || exit 1; sudo -n true || exit {NEEDS_PASSWORD}"
         status, reasons[host.name] = _try(host.name, script, processes)
-        if reasons[host.name] == ssh.TOO_MANY_KEYS:
-            # This login finds the right key. Afterwards, ssh offers only that one.
-            inventory.get_host(host.name).connect(show_errors=False)
-            status, reasons[host.name] = _try(host.name, script, processes)
         return host.name, status
 
     attempts = [gevent.spawn(attempt, host) for host in candidates]
@@ -110,14 +108,19 @@ def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> s
         if status in (0, NEEDS_PASSWORD):
             if status == NEEDS_PASSWORD:
                 _without_sudo.add(name)
+            if is_repeated:
+                gevent.joinall(attempts)  # ssh saves each key that the user has confirmed
             gevent.killall(attempts)
             for process in processes:
                 process.kill()
             return str(name)
     down = [host.name for host in candidates if reasons[host.name]]
+    if any(map(ssh_prompts.confirm_host_key, down)):
+        return find(candidates, test, problem, is_repeated=True)
     problems = [problem] if len(down) < len(candidates) else []
     problems += [f"could not log in to {name}: {reasons[name]}" for name in down]
-    raise ClusterError("; ".join(problems), "Look at `pgha check`, and try ssh to the host.")
+    text = "; ".join(problems)
+    raise ClusterError(text, ssh.hint(text, "Look at `pgha check`, and try ssh to the host."))
 
 
 def _try(name: str, script: str, started: list[Process]) -> tuple[int, str]:
@@ -128,7 +131,7 @@ def _try(name: str, script: str, started: list[Process]) -> tuple[int, str]:
         if (status := process.wait()) != ssh.NO_LOGIN:
             return status, ""
         stderr.seek(0)
-        return status, ssh.reason(stderr.read()) or "no answer"
+        return status, ssh.reason(name, stderr.read())
 
 
 def find_member(cluster: Cluster, is_replica: bool = False) -> str:

@@ -37,6 +37,7 @@ def main(given: str = "", answer: str = "") -> int:
     inventory = find_inventory(given)
     project_config.load(inventory)
     cluster = sessions.enter(inventory, "logs", confirms=False)
+    hosts.confirm_keys()
     hosts.require_empty(cluster)
     confirm(cluster, answer)
     report, file = run.new_report(cluster), Path(time.strftime("acceptance-%Y%m%d-%H%M%S.md"))

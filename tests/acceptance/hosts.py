@@ -3,12 +3,14 @@
 import subprocess
 from contextlib import suppress
 
+import gevent
 from pyinfra import inventory
 
 from pgha.model.cluster import Cluster
 from pgha.model.errors import ClusterError
 from pgha.model.systems.versions import Program
 from pgha.operations import sessions
+from pgha.operations.util import screen
 
 SECONDS, LOG_LINES, MARK = 120, 60, "pgha-output:"
 # Prints what the test could destroy, or would run beside.
@@ -52,6 +54,15 @@ def read(name: str, script: str, *arguments: str) -> list[str]:
         f"could not run a command as root on {name}",
         "Try ssh and sudo there. If sudo needs a password, set PGHA_SUDO_PASSWORD.",
     )
+
+
+def confirm_keys() -> None:
+    """Log in to all hosts at once, so that one question shows their unknown keys."""
+    gevent.joinall([gevent.spawn(host.connect) for host in inventory], raise_error=True)
+    for host in inventory:
+        host.disconnect()
+    if terminal := screen.current():
+        terminal.close()
 
 
 def require_empty(cluster: Cluster) -> None:

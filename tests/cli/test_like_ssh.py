@@ -31,8 +31,7 @@ pytestmark = [
 ]
 NO_LOGIN = 255
 FIRST_COMMAND = "cat /etc/os-release"
-# pgha accepts a new key where ssh would ask, so the judge must not ask either.
-USUAL = "\nHost *\nHostName 127.0.0.1\nPort {port}\nStrictHostKeyChecking accept-new\n"
+USUAL = "\nHost *\nHostName 127.0.0.1\nPort {port}\n"
 SINCE_OPENSSH_9_4 = ("Tag", "RefuseConnection")
 
 
@@ -170,7 +169,7 @@ def test_a_script_logs_in_exactly_if_ssh_does(case: Case, state, fields, tmp_pat
 
 def test_six_hosts_log_in_at_once_while_one_is_slow(fields, tmp_path):
     names = [f"db{number}" for number in range(1, 7)]
-    config = "HashKnownHosts no\n"
+    config = "HashKnownHosts no\nStrictHostKeyChecking accept-new\n"
     config += "".join(f"Host {name}\nHostKeyAlias {name}\n" for name in names)
     config += "Host db3\nProxyCommand sh -c 'sleep 1; exec ssh -W %h:%p bastion'\n"
     config += 'Host db?\nIdentityFile none\nIdentityAgent "{short}/an agent"' + AS_BASTION

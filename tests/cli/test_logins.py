@@ -11,9 +11,7 @@ import paramiko
 import pytest
 from paramiko.common import AUTH_PARTIALLY_SUCCESSFUL, AUTH_SUCCESSFUL
 from paramiko.server import InteractiveQuery
-from pyinfra.api import Config, Inventory, State
 
-from pgha.operations.util import ssh
 from tests.support import sshd
 from tests.support.home import Home
 
@@ -26,6 +24,7 @@ KEY, ALIAS = {"ssh_key": "{keys}/right"}, {"ssh_hostname": "db", "ssh_port": ""}
 DB = "Host db\n HostName 127.0.0.1\n Port {port}\n"
 BASTION = "Host bastion\n HostName 127.0.0.1\n Port {port}\n IdentityFile {keys}/right\n"
 STRICT = "StrictHostKeyChecking yes\n"
+ACCEPTING = "StrictHostKeyChecking accept-new\n"
 DENIED = "Permission denied (publickey)"
 
 
@@ -57,11 +56,12 @@ SETUPS = {
     "an agent": Setup(agent=["right"]),
     "a key file, and an agent with many keys": Setup(KEY, OTHERS),
     "an IdentityFile, and an agent with many keys": Setup(
-        agent=OTHERS, config="IdentityFile {keys}/right"
+        agent=OTHERS, config="IdentityFile {keys}/right\nIdentitiesOnly yes"
     ),
     "the first of many keys in the agent": Setup(agent=["right", *OTHERS]),
-    "the last of many keys in the agent": Setup(agent=[*OTHERS, "right"]),
-    "an agent with many wrong keys": Setup(agent=OTHERS, reason="Too many authentication failures"),
+    "the last of many keys in the agent": Setup(
+        agent=[*OTHERS, "right"], reason="Too many authentication failures"
+    ),
     "a passphrase in the inventory": Setup(
         {"ssh_key": "{keys}/locked", "ssh_key_password": sshd.PASSPHRASE}
     ),
@@ -69,7 +69,7 @@ SETUPS = {
         {"ssh_key_password": sshd.PASSPHRASE}, config="IdentityFile {keys}/locked"
     ),
     "a wrong passphrase": Setup(
-        {"ssh_key": "{keys}/locked", "ssh_key_password": "other"}, reason="locked is wrong"
+        {"ssh_key": "{keys}/locked", "ssh_key_password": "other"}, reason="has another passphrase"
     ),
     "a passphrase, and no terminal": Setup(
         {"ssh_key": "{keys}/locked"}, reason="locked needs a passphrase"
@@ -79,6 +79,9 @@ SETUPS = {
     ),
     "a passphrase, and the IdentityFile in the agent": Setup(
         agent=[*OTHERS, "locked-open"], config="IdentityFile {keys}/locked"
+    ),
+    "an open key with a token in its name, before a locked one": Setup(
+        config="IdentityFile {keys}/%h.key\nIdentityFile {keys}/locked"
     ),
     "a certificate beside the key": Setup({"ssh_key": "{keys}/signed"}),
     "a certificate in the agent": Setup(agent=["signed"]),
@@ -118,7 +121,17 @@ SETUPS = {
         config=f"{DB} ProxyCommand ssh -W %h:%p -p {{closed}} bastion\n{BASTION}",
         reason="Connection refused",
     ),
-    "an unknown host key": Setup(KEY, known=""),
+    "an unknown host key": Setup(KEY, known="", reason="unknown host key of [127.0.0.1]"),
+    "an unknown host key, and accept-new": Setup(KEY, config=ACCEPTING, known=""),
+    "an unknown host key, and accept-new in the inventory": Setup(
+        KEY | {"ssh_strict_host_key_checking": "accept-new"}, config=STRICT, known=""
+    ),
+    "an unknown host key, and strict checking in the inventory": Setup(
+        KEY | {"ssh_strict_host_key_checking": "yes"},
+        config=ACCEPTING,
+        known="",
+        reason="host key is known for",
+    ),
     "an unknown host key, and strict checking": Setup(
         KEY, config=STRICT, known="", reason="host key is known for"
     ),
@@ -138,55 +151,19 @@ SETUPS = {
         KEY | {"ssh_known_hosts_file": "keys/100% known"}, reason="has changed"
     ),
     "a RemoteCommand": Setup(KEY, config="RemoteCommand tmux\nRequestTTY yes"),
-    "a key that others can read": Setup({"ssh_key": "{keys}/readable"}, known=""),
+    "a key that others can read": Setup({"ssh_key": "{keys}/readable"}, reason="bad permissions"),
     "an IdentityFile that others can read": Setup(
         config="IdentityFile {keys}/readable", reason="bad permissions"
     ),
-    "a key without its last line end": Setup({"ssh_key": "{keys}/stripped"}),
+    "a key without its last line end": Setup({"ssh_key": "{keys}/stripped"}, reason="Load key"),
     "a missing key": Setup({"ssh_key": "keys/missing"}, reason="could not read the SSH key"),
-    "a timeout of paramiko, and a revoked host key": Setup(
+    "arguments for paramiko": Setup(
         KEY | {"ssh_paramiko_connect_kwargs": {"banner_timeout": 30}},
-        config="RevokedHostKeys {keys}/host.pub",
-        reason="verification failed",
+        reason="cannot use ssh_paramiko_connect_kwargs",
     ),
 }
-# With such arguments, paramiko logs in.
-FOR_PARAMIKO: dict[str, object] = {"ssh_paramiko_connect_kwargs": {"key_filename": "keys/right"}}
-ACCEPTING = {"ssh_strict_host_key_checking": "accept-new"}
 ONLY_SCRIPTS = {
     "no common cipher": Setup(KEY, config="Ciphers aes128-cbc", reason="no matching cipher"),
-    "arguments for paramiko": Setup(FOR_PARAMIKO),
-    "arguments for paramiko, and a revoked host key": Setup(
-        FOR_PARAMIKO, config="GlobalKnownHostsFile {keys}/revoked", reason="revokes a key"
-    ),
-    "arguments for paramiko, and RevokedHostKeys": Setup(
-        FOR_PARAMIKO, config="RevokedHostKeys {keys}/host.pub", reason="ignores RevokedHostKeys"
-    ),
-    "arguments for paramiko, and a revoked host key in a path with a blank": Setup(
-        FOR_PARAMIKO, config='GlobalKnownHostsFile "{keys}/is revoked"', reason="revokes a key"
-    ),
-    "arguments for paramiko, and an unknown host key": Setup(FOR_PARAMIKO, known=""),
-    "arguments for paramiko, an unknown host key, and strict checking": Setup(
-        FOR_PARAMIKO, config=STRICT, known="", reason="No host key"
-    ),
-    "arguments for paramiko, and a changed host key": Setup(
-        FOR_PARAMIKO, known="other0", reason="key"
-    ),
-    "arguments for paramiko, and a host key below a CA": Setup(
-        FOR_PARAMIKO | {"ssh_known_hosts_file": "keys/host below a CA"}, config=STRICT
-    ),
-    "arguments for paramiko, and a changed host key below a CA": Setup(
-        FOR_PARAMIKO | ACCEPTING | {"ssh_known_hosts_file": "keys/other0 below a CA"}, reason="key"
-    ),
-    "arguments for paramiko, and a KnownHostsCommand": Setup(
-        FOR_PARAMIKO, config="KnownHostsCommand /bin/true", reason="ignores KnownHostsCommand"
-    ),
-    "arguments for paramiko, and a name with capitals": Setup(
-        FOR_PARAMIKO | {"ssh_hostname": "LocalHost"}, config=STRICT
-    ),
-    "arguments for paramiko, and no saved host keys": Setup(
-        FOR_PARAMIKO, config="StrictHostKeyChecking no\nUserKnownHostsFile /dev/null"
-    ),
 }
 CASES = [
     *(
@@ -204,13 +181,11 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, int
     sshd.create_keys(keys)
     with sshd.running(keys) as port:
         (keys / "included").write_text(DB.format(port=port))
-        (keys / "own-config").write_text(f"{DB.format(port=port)} UserKnownHostsFile /dev/null")
+        (keys / "own-config").write_text(
+            f"{DB.format(port=port)} UserKnownHostsFile /dev/null\n{ACCEPTING}"
+        )
         (keys / "100% known").write_text(f"* {(keys / 'other0.pub').read_text()}")
-        for name in ("revoked", "is revoked"):
-            (keys / name).write_text(f"@revoked * {(keys / 'host.pub').read_text()}")
-        for name in ("host", "other0"):
-            lines = f"@cert-authority * {(keys / 'ca.pub').read_text()}[127.0.0.1]:{port} "
-            (keys / f"{name} below a CA").write_text(lines + (keys / f"{name}.pub").read_text())
+        (keys / "127.0.0.1.key").symlink_to(keys / "right")
         key = (keys / "right").read_text()
         for name, text, mode in (("readable", key, 0o644), ("stripped", key.strip(), 0o600)):
             (keys / name).write_text(text)
@@ -257,39 +232,6 @@ def test_both_ways_log_in_or_give_the_same_reason(setup, task, server, tmp_path)
         assert (keys / "logins").read_text()
 
 
-@pytest.mark.parametrize(("known", "reason"), [("host", "did not answer"), ("other0", "changed")])
-def test_the_files_below_home_count_although_ssh_has_another_home(known, reason, server, tmp_path):
-    """As in a container of a CI job. No wrapper leads ssh to these files."""
-    keys, port = server
-    prepare(tmp_path, Setup(), keys, port)
-    (tmp_path / ".ssh/config").write_text(
-        f"{STRICT}GlobalKnownHostsFile /dev/null\nUserKnownHostsFile ~/.ssh/known_hosts"
-    )
-    (tmp_path / ".ssh/known_hosts").write_text(f"* {(keys / f'{known}.pub').read_text()}")
-    (tmp_path / ".ssh/id_ed25519").symlink_to(keys / "right")
-    assert reason in Home(tmp_path).pgha("-c", "shop", "status", SSH_AUTH_SOCK="").stderr
-
-
-def test_paramiko_does_not_log_in_beside_a_revoked_key_below_another_home(server, tmp_path):
-    keys, port = server
-    prepare(tmp_path, Setup(FOR_PARAMIKO), keys, port)
-    (tmp_path / ".ssh/config").write_text(f"{STRICT}UserKnownHostsFile ~/.ssh/known_hosts")
-    key = (keys / "host.pub").read_text()
-    (tmp_path / ".ssh/known_hosts").write_text(f"[127.0.0.1]:{port} {key}@revoked * {key}")
-    assert "revokes a key" in Home(tmp_path).pgha("-c", "shop", "status", SSH_AUTH_SOCK="").stderr
-
-
-def test_the_configuration_of_the_system_counts_beside_that_below_home(tmp_path, monkeypatch):
-    (tmp_path / ".ssh").mkdir()
-    (tmp_path / ".ssh/config").write_text("Port 2201\n")
-    (tmp_path / "system").write_text(f"Port 2202\n{STRICT}")
-    monkeypatch.setenv("HOME", str(tmp_path))
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    monkeypatch.setattr(ssh, "SYSTEM_CONFIGURATION", str(tmp_path / "system"))
-    values = ssh.configuration(State(Inventory((["db1"], {})), Config()).inventory.get_host("db1"))
-    assert (values["port"], values["stricthostkeychecking"]) == ("2201", "true")
-
-
 class SecondFactor(paramiko.ServerInterface):
     """After the key, it sends a push message. sshd would need a module of PAM for that."""
 
@@ -322,6 +264,6 @@ def test_a_script_passes_a_second_factor(server, tmp_path):
             transport.start_server(server=factor)
 
         threading.Thread(target=serve, daemon=True).start()
-        variables = prepare(tmp_path, Setup(KEY), keys, listener.getsockname()[1])
+        variables = prepare(tmp_path, Setup(KEY, config=ACCEPTING), keys, listener.getsockname()[1])
         Home(tmp_path).pgha("-c", "shop", "status", **variables)
     assert factor.has_logged_in

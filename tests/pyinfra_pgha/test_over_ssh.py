@@ -50,6 +50,7 @@ class Web:
         self.data = {"ssh_hostname": "127.0.0.1", "ssh_port": port, "ssh_key": f"{keys}/right"}
         own = {"HOME": str(home), "PGHA_SIMULATION": "{}", "PYTHONPATH": str(ROOT)}
         self.variables = os.environ | ENVIRONMENT | sshd.use_home(home, "") | own
+        (home / ".ssh/known_hosts").write_text(f"* {(keys / 'host.pub').read_text()}")
         (home / "config.py").write_text(CONFIG_LINE)
         store.create(SECRETS, home / "secrets.yml")
         (keys / "logins").write_text("")
@@ -146,11 +147,12 @@ def test_the_connection_survives_ctrl_c_and_ends_with_a_killed_run(web: Web):
     pytest.fail("the connection is still open, so the host would keep the lock")
 
 
-def test_without_ssh_paramiko_logs_in(web: Web):
+def test_a_run_without_ssh_is_refused(web: Web):
     web.variables["PATH"] = str(web.keys / "bin")
-    step = "server.shell('echo $((6001 + 6))')"
-    assert "No host key" in web.run([step]).stderr
-    assert "6007" in web.succeeds([step], "-vvv", ssh_strict_host_key_checking="accept-new")
+    run = web.run(["server.shell('true')"])
+    assert run.code == 1
+    assert "cannot log in without ssh" in run.stderr
+    assert "Traceback" not in run.stderr
 
 
 @pytest.mark.parametrize(

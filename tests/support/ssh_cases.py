@@ -36,10 +36,11 @@ def _refused(config: str, known: str = PINNED, file: str = "") -> Case:
 
 
 STRICT = "StrictHostKeyChecking yes"
+ACCEPTING = ("accept-new", "no")
 RIGHT_PORT = "Port {port}\nHost db\nPort {closed}"
 AS_BASTION = (
     "\nHost bastion\nHostName 127.0.0.1\nPort {bastion}\nUserKnownHostsFile /dev/null"
-    "\nIdentityFile {keys}/right"
+    "\nStrictHostKeyChecking accept-new\nIdentityFile {keys}/right"
 )
 # The host accepts the user `{user}`, but no login from this address.
 DENIED_ADDRESS = "127.0.0.2"
@@ -105,12 +106,13 @@ CONFIGURATIONS = [
     Case("PasswordAuthentication no\nKbdInteractiveAuthentication no"),
     # The host's key
     *(
-        Case(f"StrictHostKeyChecking {value}", known, works=bool(known) or value != "yes")
-        for value, known in product(("yes", "accept-new", "no"), (PINNED, ""))
+        Case(f"StrictHostKeyChecking {value}", known, works=bool(known) or value in ACCEPTING)
+        for value, known in product(("yes", "ask", *ACCEPTING), (PINNED, ""))
     ),
-    Case("HashKnownHosts yes", ""),
+    _refused("", ""),
+    Case("HashKnownHosts yes\nStrictHostKeyChecking accept-new", ""),
     Case("HostKeyAlias shop", "shop {key}"),
-    Case("HostKeyAlias shop\nCheckHostIP yes", ""),
+    Case("HostKeyAlias shop\nCheckHostIP yes\nStrictHostKeyChecking accept-new", ""),
     Case("GlobalKnownHostsFile {home}/file", "", PINNED),
     Case("UserKnownHostsFile {home}/.ssh/known_hosts {home}/file", "", PINNED),
     Case("UserKnownHostsFile {home}/.ssh/known_%r {home}/file", "", PINNED),

@@ -1,0 +1,151 @@
+"""Answer the prompts of ssh, from the inventory or at the terminal. ssh decides what to ask.
+
+`ssh_askpass` passes each prompt to a private socket. So no secret is in the environment of ssh,
+which SendEnv would copy to a host, and the logins to all hosts can share an answer.
+"""
+
+import os
+import re
+import time
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from getpass import getpass
+from pathlib import Path
+from tempfile import TemporaryDirectory, gettempdir
+
+import gevent
+from gevent import socket
+from pyinfra import logger
+from pyinfra.api import Host
+
+from pgha.model.text import table
+from pgha.operations.util import screen
+
+HOST_KEY = re.compile(
+    r"The authenticity of host '(\S+) .*?^(\S+) key fingerprint is:? ([^\s.]+)",
+    re.DOTALL | re.MULTILINE,
+)
+PASSPHRASE = re.compile(r"Enter passphrase for key '(.*)': ")
+UNKNOWN = "unknown host key"
+HINT = (
+    "Run this at a terminal to confirm the key, or add it to known_hosts."
+    ' For CI and Terraform, see "Host keys in CI" in docs/automation.md.'
+)
+
+problems: dict[str, str] = {}
+"""By host, the prompt that its latest login could not answer, as the reason for a failure."""
+_seconds_asked: list[float] = []  # for each answer; all greenlets wait meanwhile
+_host_keys: dict[str, tuple[str, str]] = {}  # by problem: the address and the fingerprint
+_is_trusted: dict[str, bool] = {}  # by problem
+_typed: dict[str, str] = {}  # by prompt
+
+
+@contextmanager
+def answering(host: Host, account: str) -> Iterator[Path]:
+    """Answer the prompts of logins to a host. Yield the socket, which is in a private folder.
+
+    + account: user@host, which alone gets the password. A bastion must not get it.
+    """
+
+    def serve() -> None:
+        times = Counter[str]()
+        while True:
+            with listener.accept()[0] as client, suppress(OSError):
+                request = os.fsdecode(client.makefile("rb").read())
+                process, kind, prompt = request.split(":", 2)
+                os.kill(int(process), 0)  # ask nothing for a login that was given up
+                times[request] += 1
+                if kind == "none":  # such as a request to touch a security key
+                    screen.tell(prompt)
+                else:
+                    client.sendall(os.fsencode(_answer(host, account, prompt, times[request])))
+
+    parent = None if len(gettempdir()) < 60 else "/tmp"  # noqa: S108  # a socket's path is limited
+    with TemporaryDirectory(dir=parent) as folder, socket.socket(socket.AF_UNIX) as listener:
+        listener.bind(f"{folder}/prompts")
+        listener.listen()
+        server = gevent.spawn(serve)
+        try:
+            yield Path(folder, "prompts")
+        finally:
+            server.kill()
+
+
+def _answer(host: Host, account: str, prompt: str, attempt: int) -> str:
+    """Return the answer to a prompt. ssh repeats a prompt if the answer was wrong."""
+    if key := HOST_KEY.match(prompt):
+        problem = f"{UNKNOWN} of {key[1]}: {key[2]} {key[3]}"
+        if _is_trusted.get(problem):
+            return "yes"
+        # The login fails for now. It would time out while the user compares the fingerprints.
+        note = " (but another key of it is known)" * ("different type" in prompt)
+        problems[host.name], _host_keys[problem] = problem, (key[1], f"{key[2]} {key[3]}{note}")
+        return "no"
+    if key := PASSPHRASE.fullmatch(prompt):
+        given = str(host.data.get("ssh_key_password") or "")
+        if given and attempt == 1:
+            return given
+        if attempt == 1 + bool(given) and (typed := _ask_once(prompt)):
+            return typed
+        problem = "has another passphrase" if attempt > 1 else "needs a passphrase, or ssh-add"
+        problems[host.name] = f"the SSH key {key[1]} {problem}"
+        return ""
+    password = host.data.get("ssh_password")
+    if password and prompt.startswith((f"{account}'s password: ", f"({account}) ")):
+        return str(password)
+    return _ask_once(prompt) if prompt.endswith("'s password: ") and attempt == 1 else _ask(prompt)
+
+
+def may_ask_about(name: str) -> bool:
+    """Return whether the login to a host has met a key that the user has yet to see."""
+    return _has_terminal() and problems.get(name) in _host_keys.keys() - _is_trusted.keys()
+
+
+def confirm_host_key(name: str) -> bool:
+    """Return whether a host's login has failed at a key that the user trusts, and can be repeated.
+
+    One question shows the keys that all logins have met. ssh saves each key at the next login.
+    """
+    if may_ask_about(name):
+        new = [problem for problem in _host_keys if problem not in _is_trusted]
+        lines = table(sorted(_host_keys[problem] for problem in new))
+        question = "\n".join(["ssh does not know these host keys:", *lines, "Trust them? [y/N] "])
+        is_trusted = _ask(question, is_secret=False).strip().lower() in ("y", "yes")
+        _is_trusted.update(dict.fromkeys(new, is_trusted))
+    elif problems.get(name) in _host_keys and not _is_trusted:
+        _is_trusted[problems[name]] = False
+        logger.warning("ssh has refused an %s. %s", UNKNOWN, HINT)
+    return _is_trusted.get(problems.get(name, ""), False)
+
+
+def needs_user() -> bool:
+    """Return whether a login of this run has waited for the user, or is going to."""
+    return bool(_seconds_asked) or any(map(may_ask_about, problems))
+
+
+def clock() -> float:
+    """Return a monotonic time that stops while the user answers."""
+    return time.monotonic() - sum(_seconds_asked)
+
+
+def _has_terminal() -> bool:
+    return os.isatty(0) or os.isatty(2)
+
+
+def _ask_once(prompt: str) -> str:
+    if prompt not in _typed:
+        _typed[prompt] = _ask(prompt)
+    return _typed[prompt]
+
+
+def _ask(prompt: str, is_secret: bool = True) -> str:
+    """Return what the user types, or "". As with ssh, stdin may be a program's input."""
+    if not _has_terminal():
+        return ""
+    began, answer = time.monotonic(), ""
+    with suppress(OSError, EOFError), Path("/dev/tty").open("r+b", buffering=0) as terminal:
+        terminal.write(os.fsencode(screen.ERASE + ("" if is_secret else prompt)))
+        answer = getpass(prompt) if is_secret else os.fsdecode(terminal.readline())
+    _seconds_asked.append(time.monotonic() - began)
+    return answer
