@@ -18,7 +18,7 @@ from pgha.model.inventory import examples, is_host_address
 from pgha.model.procedures.adopt import OldHost, refusals
 from pgha.model.procedures.adopt.settings import beside_backups, settings
 from pgha.model.settings.literals import wrapped
-from pgha.operations.util import files, ssh
+from pgha.operations.util import files, ssh, ssh_prompts
 
 REPOSITORY = runpy.run_path(str(PROJECT / "group_data/all.py"))["pgbackrest_repository_path"]
 
@@ -77,13 +77,15 @@ def _read(address: str, user: str) -> OldHost:
     fact = HostBeforeAdoption()
     command = f"sudo -n {MARKING_SHELL} -c {shlex.quote(str(fact.command(REPOSITORY)))}"
     done = subprocess.run(
-        ["ssh", "-T", f"-oConnectTimeout={ssh.CONNECT_SECONDS}", "-l", user, address, command],
+        [*ssh.program(), "-T", f"-oConnectTimeout={ssh.CONNECT_SECONDS}", "-l", user, address,
+         command],
         stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace",
     )  # fmt: skip
     old = fact.process(done.stdout.splitlines()) if done.returncode == 0 else None
     if old is None:
-        raise ClusterError(
-            f"could not read {address}: {done.stderr.strip().rpartition(chr(10))[2]}",
-            f"`ssh {user}@{address} sudo true` must work without a password.",
-        )
+        reason = ssh.reason(address, done.stderr.encode())
+        hint = f"`ssh {user}@{address} sudo true` must work without a password."
+        if reason == ssh.UNVERIFIED:
+            hint = ssh_prompts.HINT
+        raise ClusterError(f"could not read {address}: {reason}", hint)
     return old

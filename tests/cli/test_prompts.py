@@ -166,6 +166,16 @@ def test_the_status_waits_for_a_new_host_although_most_hosts_have_answered(user:
     assert "db3" in user.known()
 
 
+def test_an_adoption_reads_only_a_host_whose_key_is_known(user: User):
+    words = ["adopt", "shop", "--from=10.0.0.11", "--haproxy=10.0.0.31", "--backup=10.0.0.41"]
+    words += ["--clients=10.0.0.0/24", f"--user={sshd.USER}"]
+    assert "For CI and Terraform" in Home(user.home).refused(*words, **user.variables)
+    assert not user.has_logged_in()
+    user.trust_all()
+    Home(user.home).refused(*words, **user.variables)  # sshd runs no command
+    assert user.has_logged_in()
+
+
 def test_no_secret_reaches_the_environment_of_a_host(user: User, tmp_path_factory):
     keys = tmp_path_factory.mktemp("accepting")
     for name in ("host", "authorized", "ca.pub"):
