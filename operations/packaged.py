@@ -81,7 +81,6 @@ def _deploy_script() -> CodeType:
 @operation(screen.WAIT_FOR_ALL)
 def wait_for_all() -> None:
     """Separate pgha's operations from the user's, on all hosts. See `run.barrier`."""
-    connection.keep_alive()
     if steps.has_any_changed():
         reading.forget()  # it was read before those steps ran
     host.noop("all hosts are ready")

@@ -29,7 +29,7 @@ from pgha.model.settings.options import Options
 from pgha.model.tasks import ANY, TASKS, Task, command, of_script
 from pgha.operations import operation
 from pgha.operations.internals import runs
-from pgha.operations.util import connection, inventories, manual, other_site
+from pgha.operations.util import inventories, manual, other_site
 from pgha.operations.util.errors import report_errors
 from pgha.operations.util.run_state import per_run
 from pgha.operations.util.screen import clear, current, terminal
@@ -338,7 +338,6 @@ def barrier(heading: str) -> None:
     pyinfra orders operations per host. Two hosts without a common operation run theirs in any
     order; this is that common operation.
     """
-    connection.keep_alive()
     host.noop(f"all hosts are ready: {heading}")
 
 

@@ -1,7 +1,4 @@
-"""Connections to the hosts: their settings, those that failed, and those lost during a wait.
-
-Firewalls and NAT forget idle connections, and a command on such a connection never returns.
-"""
+"""Connections to the hosts: their settings, those that failed, and those lost during a wait."""
 
 import os
 from collections.abc import Callable, Collection
@@ -112,12 +109,6 @@ def on_reconnect(action: Callable[[], bool]) -> None:
     _after_reconnect.append(action)
 
 
-def keep_alive() -> None:
-    """Keep a connection of paramiko from being idle. ssh does that by itself."""
-    if current := transport.of(host):
-        current.set_keepalive(ssh_master.KEEPALIVE_SECONDS)
-
-
 def read(function: Callable[[], T], default: T) -> T:
     """Return what a function reads from this host; connect again and return `default` if it cannot.
 
@@ -129,7 +120,6 @@ def read(function: Callable[[], T], default: T) -> T:
         host.connect("the connection was lost", show_errors=False)
         if not host.connected:
             return default
-        keep_alive()
     with steps.ignoring_errors(host), Timeout(ANSWER_SECONDS, False):
         if not was_lost or all(action() for action in _after_reconnect):
             return function()
