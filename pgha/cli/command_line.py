@@ -200,7 +200,7 @@ def enter(task: str, confirms: bool = False, **data: object) -> Cluster:
     if TASKS[task].runs_in != ANY:  # the others, such as psql, print all that their program does
         with suppress(OSError):  # a full disk here must not prevent a backup
             log.start(inventory(), task)
-    project_config.load(inventory())
+    project_config.load(inventory()).report()
     cluster = sessions.enter(inventory(), task, confirms)
     ctx_inventory.get().get_override_data().update(data)
     return cluster

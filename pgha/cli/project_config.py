@@ -10,6 +10,7 @@ from typing import NamedTuple
 import click
 from pyinfra.api import Config
 
+from pgha.model.errors import ClusterError
 from pgha.model.inventory import project_folder, user_files
 from pgha.operations.internals import runs
 
@@ -19,7 +20,14 @@ class Loaded(NamedTuple):
 
     folder: Path
     config: Config
-    has_failed: bool
+    error: ClusterError | None = None
+
+    def report(self, writes_settings: bool = False) -> None:
+        """Refuse to write settings that may depend on a failed config.py. Otherwise, only warn."""
+        if self.error and writes_settings:
+            raise self.error
+        if self.error:  # it must not prevent a failover
+            click.echo(f"Warning: {self.error.problem}", err=True)
 
 
 @cache
@@ -27,12 +35,14 @@ def load(inventory: Path) -> Loaded:
     """Begin a run in the project of an inventory, with what its config.py sets."""
     folder = project_folder.of(inventory)
     sys.path.append(str(folder))  # as in pyinfra, its files may import each other
-    config, file, has_failed = runs.create(folder), folder / "config.py", False
-    if file.is_file():
-        try:
+    config, file = runs.create(folder), folder / "config.py"
+    try:
+        user_files.check_file(file)
+        if file.is_file():
             with chdir(folder), redirect_stdout(sys.stderr):
                 runpy.run_path(str(file))
-        except (Exception, SystemExit) as error:  # it must not prevent a failover
-            click.echo(f"Warning: {user_files.mistake(file, error).problem}", err=True)
-            has_failed = True
-    return Loaded(folder, config, has_failed)
+    except ClusterError as error:
+        return Loaded(folder, config, error)
+    except (Exception, SystemExit) as error:
+        return Loaded(folder, config, user_files.mistake(file, error))
+    return Loaded(folder, config)

@@ -23,6 +23,7 @@ from pgha.operations.internals.log import LastErrors
 from pgha.operations.util.errors import original
 from pgha.operations.util.screen import Screen, tell
 
+CONFIG = PACKAGE / "cli" / "config.py"
 WITH_OWN_STEPS = ("deploy.py", "day2/drift.py")
 
 
@@ -51,7 +52,8 @@ def run(
         words = ["pyinfra", os.path.relpath(inventory), script, *start, *arguments, *given]
         click.echo(shlex.join(words), err=True)
     loaded = project_config.load(inventory)
-    files = [_script(loaded, script, has_own_steps), f"--config={PACKAGE / 'cli' / 'config.py'}"]
+    loaded.report(tasks.of_script(script, {}).writes_settings)
+    files = [_script(loaded.folder, script, has_own_steps), f"--config={CONFIG}"]
     terminal = Screen(sys.stderr, confirms)
     file = log.create(inventory, Path(script).stem)
     os.chdir(loaded.folder)
@@ -73,20 +75,15 @@ def run(
     sys.exit(status)
 
 
-def _script(loaded: project_config.Loaded, script: str, has_own_steps: bool) -> str:
+def _script(folder: Path, script: str, has_own_steps: bool) -> str:
     """Return what pyinfra runs: one of our scripts, or the project's deploy.py."""
-    if loaded.has_failed and tasks.of_script(script, {}).writes_settings:
-        raise ClusterError(
-            f"{loaded.folder / 'config.py'} has failed, and the settings may depend on it",
-            "Correct the error above. This command would write the settings to the hosts.",
-        )
-    own, ours = loaded.folder / "deploy.py", PROJECT / script
-    has_script = own.is_file() and not project_folder.is_checkout(loaded.folder)
+    own, ours = folder / "deploy.py", PROJECT / script
+    has_script = own.is_file() and not project_folder.is_checkout(folder)
     if has_own_steps and has_script and script in WITH_OWN_STEPS:
         if project_folder.configures_pgha():
             user_files.check_file(own)
             return project.FOR_PGHA if script == "deploy.py" else str(ours)
-        tell(f"{own} is left out: config.py does not import pyinfra_pgha.configure")
+        tell(f"{own} is left out: config.py lacks the line `import pyinfra_pgha.configure`")
     return str(ours)
 
 

@@ -28,6 +28,11 @@ def home(tmp_path: Path) -> Home:
     return Home(tmp_path)
 
 
+def use_fake_hosts(home: Home) -> None:
+    (home.path / "config.py").write_text("import pyinfra_pgha.configure")
+    (home.path / "inventory.py").write_text("from tests.inventories.fake import *")
+
+
 def commands(home: Home) -> list[str]:
     return re.findall(r"^  ([a-z][a-z-]+)  ", home.pgha("--help").stdout, re.MULTILINE)
 
@@ -45,7 +50,8 @@ def test_every_command_has_an_example(home: Home) -> None:
 
 
 def test_a_deploy_prints_its_phases_and_the_result(home: Home) -> None:
-    done = home.pgha("deploy", "-c", FAKE)
+    use_fake_hosts(home)
+    done = home.pgha("deploy")
     assert done.returncode == 0, done.stderr
     phases = re.findall(r"^  (.+?)  +\d+ s", done.stderr, re.MULTILINE)
     assert phases[:4] == ["read the hosts", "packages", "system", "firewall"]
@@ -63,7 +69,8 @@ def test_a_file_that_cannot_be_written_is_named(home: Home) -> None:
 
 
 def test_a_failure_begins_with_the_error_and_names_the_log(home: Home) -> None:
-    error = home.refused("deploy", "-c", FAKE, PGHA_FAKE="old_patroni")
+    use_fake_hosts(home)
+    error = home.refused("deploy", PGHA_FAKE="old_patroni")
     assert error.startswith("Error: patroni 3.3.0-1 on @fake/node2 is too old")
     log = Path(error.splitlines()[-1].removeprefix("The complete log: "))
     assert "too old" in log.read_text()

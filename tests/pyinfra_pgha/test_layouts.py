@@ -143,7 +143,7 @@ def test_no_settings_are_applied_after_config_py_has_failed(project):
         "config.py", f"import os\nos.environ['PORT'] = open('.env').read()\n{CONFIG_LINE}"
     )
     for words in (["rotate", "passwords", "-y"], ["deploy", "-y", "--only-cluster"]):
-        assert_refused(project.pgha(CALL, *words), "config.py has failed")
+        assert_refused(project.pgha(CALL, *words), "config.py, line 2: FileNotFoundError")
     for words in (["status"], ["switchover", "-y"]):
         run = project.pgha(CALL, *words)
         assert (run.code, "FileNotFoundError" in run.stderr) == (0, True), run.output

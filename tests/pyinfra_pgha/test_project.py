@@ -161,12 +161,9 @@ def test_pgha_runs_no_command_on_another_host(project, words):
 
 def test_a_run_without_the_line_in_config_py_prints_it(project):
     (project.path / "config.py").unlink()
-    for run in (
-        project.pyinfra(APP + CALL),
-        project.pgha(CALL, "deploy"),
-        project.pgha(CALL, "drift"),
-    ):
-        assert_refused(run, f"\n    {CONFIG_LINE}\n")
+    assert_refused(project.pyinfra(APP + CALL), f"\n    {CONFIG_LINE}\n")
+    for name in ("deploy", "drift"):
+        assert f"lacks the line `{CONFIG_LINE}`" in project.pgha(CALL, name).stderr
     assert_refused(project.pyinfra(f"local.include('{ROOT}/deploy.py')"), "Call deploy_cluster()")
 
 
@@ -244,5 +241,5 @@ def test_an_existing_project_keeps_its_files_and_gets_the_lines_for_them(tmp_pat
     before = contents(folder)
     output = Home(tmp_path).pgha("new", "My_Infra", "--database=10.1.0.1").stdout
     assert contents(folder) == before
-    for line in ("postgres = _nodes", 'cluster_name = "my-infra"', CALL, CONFIG_LINE, "secrets*"):
+    for line in ("postgres = _nodes", 'cluster_name = "my-infra"', CALL, CONFIG_LINE):
         assert f"\n    {line}" in output

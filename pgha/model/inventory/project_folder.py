@@ -5,10 +5,11 @@ from pathlib import Path
 
 
 def of(inventory: Path) -> Path:
-    """Return the working folder, unless the inventory is outside of it or in another project."""
-    folder = inventory.parent.resolve()
-    is_project = all((folder / name).is_file() for name in ("config.py", "deploy.py"))
-    return Path.cwd() if folder.is_relative_to(Path.cwd()) and not is_project else folder
+    """Return the working folder if the inventory belongs to the project there, or else its own."""
+    own, working = inventory.parent.resolve(), Path.cwd()
+    is_apart = all((own / name).is_file() for name in ("config.py", "deploy.py"))
+    is_project = any((working / name).exists() for name in ("config.py", "group_data"))
+    return working if is_project and own.is_relative_to(working) and not is_apart else own
 
 
 def configures_pgha() -> bool:
