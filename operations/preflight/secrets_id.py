@@ -10,9 +10,9 @@ from pyinfra.api.exceptions import DeployError
 from pgha.facts.secrets import DeployedSecrets
 from pgha.model.cluster import Node
 from pgha.model.errors import ClusterError
-from pgha.model.secrets import NEW, identity
+from pgha.model.secrets import NEW, identity, store
 from pgha.model.secrets.identity import HostSecrets
-from pgha.model.tasks import NO_PRIMARY
+from pgha.model.tasks import NO_PRIMARY, RENEWAL
 from pgha.model.tls import DIRECTORY
 from pgha.operations import Commands, operation, run
 from pgha.operations.preflight import changes
@@ -45,9 +45,11 @@ def refuse(node: Node) -> None:
         raise
     if task.writes_settings and not run.options().bootstrap:
         identity.refuse_used(secrets, source, _hosts())
-    # Only these runs give out the ID, or change the secrets. Repairs must not wait for that.
+    if task.writes_settings and task is not RENEWAL:
+        identity.refuse_shared(secrets, source, _hosts())
+    # Only these runs give out the ID, or change the secrets. Repairs need not wait for that.
     if "rotate" in task.options.split() and run.includes_phase("patroni"):
-        identity.refuse_shared(secrets, source, _hosts(), node.cluster.general.name)
+        identity.refuse_borrowed(secrets, source, _hosts(), node.cluster.general.name)
 
 
 @operation("Compare the ID of the secrets")
@@ -112,7 +114,7 @@ def _write(new_id: str) -> None:
     try:
         save_id(new_id)
     except ClusterError as error:  # such as for a file that CI has mounted
-        if secrets_are_new():
+        if secrets_are_new() or store.read(secrets_source()) != load_secrets():
             raise
         _ask_to_write(new_id, error.problem)
 

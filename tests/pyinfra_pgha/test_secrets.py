@@ -189,7 +189,7 @@ def test_secrets_without_an_id_need_the_ca_of_the_hosts(project):
 
 def test_the_second_cluster_with_the_same_secrets_is_only_kept_alive(project):
     project.deployed = WITHOUT_ID
-    for words in (["deploy", "-y"], ["rotate", "passwords", "-y"]):
+    for words in (["deploy", "--phases=haproxy"], ["rotate", "passwords", "-y"]):
         assert_refused(project.pgha(CALL, *words), "Separate two clusters")
     for words in (["switchover", "-y"], ["deploy", "--phases=certificates"]):
         assert project.pgha(CALL, *words).code == 0
@@ -237,6 +237,15 @@ def test_a_person_adds_the_id_to_a_store_that_pgha_cannot_write(project, line):
     with_id(project, "new")  # any other new cluster would take these
     run = project.pgha(CALL, "deploy", "-y")
     assert (run.code, f"Write `id: {OTHER_ID}`" in run.stderr) == (1, True)
+
+
+def test_a_store_that_loses_the_secrets_stops_the_deploy(project):
+    line = "secrets_store_command = 'truncate -s 0 secrets.yml'"
+    project.write("group_data/all.py", f"secrets_command = 'cat secrets.yml'\n{line}")
+    project.deployed = WITHOUT_ID
+    with_id(project, "")
+    run = project.pgha(CALL, "deploy", "-y")
+    assert (run.code, "Write `id" in run.stderr) == (1, False)
 
 
 @pytest.mark.parametrize(("on_hosts", "left"), [(SECRETS.id, "new"), (OTHER_ID, SECRETS.id)])

@@ -16,7 +16,10 @@ from pgha.model.tasks import option
 from pgha.model.tls import DIRECTORY
 
 FILE = f"{DIRECTORY}/secrets-id"
-SEPARATE = 'If both clusters have used them, see "Separate two clusters" in docs/pyinfra.md.'
+SEPARATE = (
+    'If both clusters have used these secrets, see "Separate two clusters" in docs/pyinfra.md.'
+    f" If no other cluster has them, write `id: {NEW}` in them."
+)
 
 
 @dataclass(frozen=True)
@@ -82,20 +85,19 @@ def refuse_used(secrets: Secrets, source: str, hosts: Hosts) -> None:
         )
 
 
-def refuse_shared(secrets: Secrets, source: str, hosts: Hosts, cluster: str) -> None:
-    """Raise ClusterError if running hosts have no ID, and use the secrets of another cluster."""
-    if secrets.id == NEW or id_on(hosts) or not _is_trusted(secrets, hosts):
+def refuse_shared(secrets: Secrets, source: str, hosts: Hosts) -> None:
+    """Raise ClusterError if the hosts use secrets that another cluster has given its ID."""
+    if id_of(secrets) and not id_on(hosts) and _is_trusted(secrets, hosts):
+        raise ClusterError(f"{source} belongs to another cluster: no host has its ID", SEPARATE)
+
+
+def refuse_borrowed(secrets: Secrets, source: str, hosts: Hosts, cluster: str) -> None:
+    """Raise ClusterError if another cluster has created secrets that have no ID yet."""
+    if secrets.id or id_on(hosts) or not _is_trusted(secrets, hosts):
         return
-    if secrets.id:
-        reason = "no host has its ID"
-    elif (creator := ca_rotation.creator(secrets.ca)) not in ("", cluster):
-        reason = f"{creator} has created its CA"
-    else:
-        return
-    raise ClusterError(
-        f"{source} belongs to another cluster: {reason}",
-        f"{SEPARATE} If no other cluster has them, write `id: {NEW}` in them.",
-    )
+    if (creator := ca_rotation.creator(secrets.ca)) not in ("", cluster):
+        problem = f"{source} belongs to another cluster: {creator} has created its CA"
+        raise ClusterError(problem, SEPARATE)
 
 
 def _is_trusted(secrets: Secrets, hosts: Hosts) -> bool:
