@@ -80,7 +80,7 @@ class BackupSource:
 def selected_repository(cluster: Cluster) -> BackupSource:
     """Return the repository of `--data repository=`, or the main one."""
     options = run.options()
-    return own_repository(cluster, options.repository, options.as_of, options.timeline)
+    return own_repository(cluster, options.repository, _fixed_as_of(), options.timeline)
 
 
 def own_repository(
@@ -93,6 +93,15 @@ def own_repository(
         f"repository {repository.name}", place.name(cluster), cluster.stanza, number,
         as_of=target_time(repository, as_of), timeline=timeline,
     )  # fmt: skip
+
+
+def _fixed_as_of() -> str | None:
+    """Return the option of a script. It must mean the same time when the run is repeated."""
+    text = run.options().as_of
+    if text and (moment := times.find_exact(text)) and moment.is_relative:
+        hint = f'Use a fixed time. Now, it is "{times.local(moment.at)}".'
+        raise ClusterError(f"{text} means another time in each run", hint)
+    return text
 
 
 def target_time(store: Store | None, as_of: str | None) -> str:
@@ -119,7 +128,7 @@ def clone_source(node: Node) -> BackupSource:
     store = source.store if isinstance(source, DirectSource) else None
     repository = BackupSource(
         source.label, member.name, source.stanza, source.repository, SOURCE_CONFIG,
-        target_time(store, run.options().as_of), run.options().timeline,
+        target_time(store, _fixed_as_of()), run.options().timeline,
     )  # fmt: skip
     content = repository.read(RestorableBackups)
     if not (content and content["backups"]):

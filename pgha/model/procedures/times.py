@@ -68,6 +68,8 @@ def find(text: str, now: float | None = None) -> Moment | None:
     """Return None for a text that is no time; raise ClusterError for an ambiguous one."""
     words, now = " ".join(text.upper().split()), time() if now is None else now
     if age := AGE.fullmatch(words):
+        if age[2] == "M" and "M" in text:
+            raise ClusterError(f"{text} could be minutes or months", "Use min, or d for days.")
         return Moment(max(0, now - float(age[1]) * SECONDS[age[2][0]]), is_relative=True)
     match = TIME.fullmatch(words)
     if not match or not (match["day"] or match["clock"]):
@@ -93,7 +95,8 @@ def _combine(day: str, clock: str, now: float) -> float:
     if day[:1].isdigit():
         return datetime.fromisoformat(f"{day} {clock}").astimezone().timestamp()
     of_day = datetime.fromisoformat(f"2000-01-01 {clock}").timetz()
-    today = datetime.combine(datetime.fromtimestamp(now, of_day.tzinfo), of_day)
+    # "Yesterday" is that of the user's calendar, whatever the zone of the time.
+    today = datetime.combine(datetime.fromtimestamp(now, None if day else of_day.tzinfo), of_day)
     is_ahead = today.timestamp() > now + AHEAD_SECONDS
     return (today - timedelta(days=DAYS_AGO.get(day, is_ahead))).timestamp()
 
