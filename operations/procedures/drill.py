@@ -26,6 +26,7 @@ from pgha.operations import operation, run
 from pgha.operations.internals import transport
 from pgha.operations.patroni import next_start
 from pgha.operations.tls import company
+from pgha.operations.util.connection import child_environment
 from pgha.operations.util.errors import report_errors
 from pgha.operations.util.screen import say
 
@@ -69,7 +70,7 @@ class PyinfraControl:
         words += [f"--data={each}" for each in given if not each.startswith(("fault=", "confirm="))]
         process = subprocess.run(
             [sys.executable, "-m", "pyinfra", *words, f"--config={PROJECT / 'config.py'}"],
-            stdin=subprocess.DEVNULL, capture_output=True, text=True,
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, env=child_environment(),
         )  # fmt: skip
         if process.returncode != 0:
             raise TargetError(" / ".join(process.stderr.strip().splitlines()[-3:]))

@@ -19,9 +19,9 @@ from pgha.operations.util.run_state import per_run
 T = TypeVar("T")
 # The slowest reads, such as a list of backups in an object store, take a few seconds.
 ANSWER_SECONDS = 60
-# Runs that this one starts inherit it, so the user types it once.
 SUDO_PASSWORD = "PGHA_SUDO_PASSWORD"  # noqa: S105
 
+_withheld: dict[str, str] = {}  # from the environment of other programs
 _after_reconnect: list[Callable[[], bool]] = []
 down = per_run(dict[str, str])
 """By name, why a host did not answer. This run does not wait for it again."""
@@ -31,6 +31,8 @@ HANGING_HINT = 'See "A member hangs" in docs/failover.md.'
 
 
 def configure(config: Any) -> None:
+    if SUDO_PASSWORD in os.environ:  # with `SendEnv PG*`, the ssh of rsync would send it to a host
+        _withheld[SUDO_PASSWORD] = os.environ.pop(SUDO_PASSWORD)
     config.REQUIRE_PYINFRA_VERSION = PYINFRA_VERSIONS
     if not tasks.own_script:  # its configuration is for its own steps
         config.SUDO, config.SHELL = True, facts.SHELL
@@ -68,14 +70,14 @@ def leave_hanging(other: Host, cause: str) -> None:
 def given_sudo_password(name: str) -> str:
     """Return the password for sudo on a host: its own, or that of all hosts, or ""."""
     own = inventory.get_host(name).data.get("_sudo_password")
-    return str(own or state.config.SUDO_PASSWORD or os.environ.get(SUDO_PASSWORD, ""))
+    return str(own or state.config.SUDO_PASSWORD or _withheld.get(SUDO_PASSWORD, ""))
 
 
 def sudo_password(name: str) -> str:
     """Return the password that sudo on a host needs. A user at a terminal is asked for it once."""
     if not given_sudo_password(name) and (os.isatty(0) or os.isatty(2)):
         screen.clear()
-        os.environ[SUDO_PASSWORD] = getpass("sudo password: ")
+        _withheld[SUDO_PASSWORD] = getpass("sudo password: ")
     if not given_sudo_password(name):
         option = "" if tasks.has_own_commands else " add --same-sudo-password,"
         raise ClusterError(
@@ -83,8 +85,13 @@ def sudo_password(name: str) -> str:
             f"Run this at a terminal,{option} or set {SUDO_PASSWORD}. Or allow it (NOPASSWD).",
         )
     if state.config.SUDO_PASSWORD:
-        os.environ[SUDO_PASSWORD] = state.config.SUDO_PASSWORD
+        _withheld[SUDO_PASSWORD] = state.config.SUDO_PASSWORD
     return given_sudo_password(name)
+
+
+def child_environment() -> dict[str, str]:
+    """Return the environment for a run that this one starts, so the user types a password once."""
+    return os.environ | _withheld
 
 
 def unlock_sudo(names: Collection[str]) -> None:

@@ -9,6 +9,7 @@ import click
 from pgha.cli.command_line import YES, backup_options, command, enter, inventory, options, run
 from pgha.operations.sessions.importing import actions
 from pgha.operations.sessions.importing.move import State
+from pgha.operations.util.connection import child_environment
 
 HEADING = "Move in"
 
@@ -127,4 +128,4 @@ def _adopt_and_deploy(confirm: str | None) -> None:
         if end.code:
             raise
     sys.stdout.flush()
-    os.execv(deploy[0], deploy)  # noqa: S606  # a list, without a shell
+    os.execve(deploy[0], deploy, child_environment())  # noqa: S606  # a list, without a shell

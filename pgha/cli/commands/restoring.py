@@ -19,6 +19,7 @@ from pgha.model.tasks import option
 from pgha.operations.procedures.restore.source import own_repository
 from pgha.operations.sessions import accidents, put_back
 from pgha.operations.sessions.backup import take
+from pgha.operations.util.connection import child_environment
 
 HEADING = "Backups"
 BEFORE = click.option(
@@ -153,7 +154,7 @@ def _deploy_empty(target: str, as_of: str | None) -> None:
     if as_of:
         times.parse(as_of)
         words.append(f"--set=as_of={as_of}")
-    if status := subprocess.run([sys.executable, "-Pm", "pgha", *words]).returncode:
+    if status := subprocess.call([sys.executable, "-Pm", "pgha", *words], env=child_environment()):
         sys.exit(status)
 
 
