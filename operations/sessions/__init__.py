@@ -5,7 +5,7 @@ import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -29,7 +29,7 @@ from pgha.operations import preflight, run
 from pgha.operations.internals import runs, transport
 from pgha.operations.internals.patches import ASKPASS
 from pgha.operations.preflight import hosts
-from pgha.operations.util import connection, ssh, ssh_prompts
+from pgha.operations.util import connection, spawning, ssh, ssh_prompts
 from pgha.operations.util.failures import AGAIN, ProgramError
 from pgha.operations.util.screen import Screen, begin
 
@@ -86,9 +86,7 @@ def require_host(cluster: Cluster, name: str, group: str = "") -> Host:
     return cluster.host(name)
 
 
-def find(
-    candidates: Sequence[Host], test: str = "true", problem: str = "", is_repeated: bool = False
-) -> str:
+def find(candidates: Sequence[Host], test: str = "true", problem: str = "") -> str:
     """Return the first host on which a command succeeds. It does not wait for the others.
 
     + test: can contain {address}
@@ -108,30 +106,35 @@ def find(
         if status in (0, NEEDS_PASSWORD):
             if status == NEEDS_PASSWORD:
                 _without_sudo.add(name)
-            if is_repeated:
-                gevent.joinall(attempts)  # ssh saves each key that the user has confirmed
             gevent.killall(attempts)
             for process in processes:
                 process.kill()
             return str(name)
     down = [host.name for host in candidates if reasons[host.name]]
-    if any(map(ssh_prompts.confirm_host_key, down)):
-        return find(candidates, test, problem, is_repeated=True)
+    if confirm_host_keys(down):
+        return find(candidates, test, problem)
     problems = [problem] if len(down) < len(candidates) else []
     problems += [f"could not log in to {name}: {reasons[name]}" for name in down]
     text = "; ".join(problems)
     raise ClusterError(text, ssh.hint(text, "Look at `pgha check`, and try ssh to the host."))
 
 
+def confirm_host_keys(failed: Iterable[str]) -> list[str]:
+    """Ask about the unknown keys that some logins have met. Return the hosts to try again."""
+    if names := [name for name in failed if ssh_prompts.confirm_host_key(name)]:
+        gevent.joinall([gevent.spawn(_try, name, "true", []) for name in names])  # saves the keys
+        confirm_host_keys(names)  # the key of a host only shows once its bastion is trusted
+    return names
+
+
 def _try(name: str, script: str, started: list[Process]) -> tuple[int, str]:
     """Run a script on a host. Return its status, and ssh's reason if the login has failed."""
-    words, null = _ssh(name, shlex.join(["sh", "-c", script])), subprocess.DEVNULL
+    words, null = _ssh(name, shlex.join(["sh", "-c", script]), level="INFO"), subprocess.DEVNULL
     with TemporaryFile() as stderr:  # a pipe would stay open in the master of a shared connection
         started.append(process := subprocess.Popen(words, stdin=null, stdout=null, stderr=stderr))
-        if (status := process.wait()) != ssh.NO_LOGIN:
-            return status, ""
-        stderr.seek(0)
-        return status, ssh.reason(name, stderr.read())
+        status, messages = process.wait(), spawning.content(stderr)
+    ssh.report_unsaved_keys(messages)
+    return status, ssh.reason(name, messages) if status == ssh.NO_LOGIN else ""
 
 
 def find_member(cluster: Cluster, is_replica: bool = False) -> str:
@@ -213,11 +216,11 @@ def _sudo(words: Sequence[str], user: str, sudo: str = "exec sudo") -> str:
     return f"cd / && {sudo} {as_user}{shlex.join(words)}"
 
 
-def _ssh(name: str, command: str, has_terminal: bool = False) -> list[str]:
+def _ssh(name: str, command: str, has_terminal: bool = False, level: str = "ERROR") -> list[str]:
     """Return the command that logs in as pyinfra does, with the data of the inventory."""
     host = inventory.get_host(name)
     if transport.is_local(host):
         return ["sh", "-c", command]
     if not transport.is_ssh(host):
         raise ClusterError(f"{name} is not reached over SSH", "Log in to it yourself.")
-    return ssh.command(host, command, has_terminal)
+    return ssh.command(host, command, has_terminal, level)

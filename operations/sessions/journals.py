@@ -3,7 +3,7 @@
 import json
 import shlex
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from statistics import median_low
@@ -18,6 +18,7 @@ from pgha.model.diagnosis.why.events import FOLLOWS, HOLDS_LOCK, Event, Kind
 from pgha.model.diagnosis.why.promotions import Promotion
 from pgha.model.tls import PATRONI_CURL
 from pgha.operations import sessions
+from pgha.operations.util import ssh
 
 # How long a login may take (more if the fastest one was slow), how long a read of a journal may
 # take, and when to give up a host that has accepted the login.
@@ -64,19 +65,23 @@ class Journals:
     + now: by those other clocks
     + members: what each Patroni that answers reports about itself
     + promotions: all that are known, in order
-    + errors: what the shells that have ended have printed
+    + errors: by host, why its shell has ended
     """
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, began = cluster, time.monotonic()
         first = sessions.find(cluster.hosts)  # which shows whether sudo needs a password
         self._login_seconds = LOGIN_SECONDS + 2 * (time.monotonic() - began)
-        self.errors: list[str] = []
-        self.shells: dict[str, Any] = {
-            name: sessions.start(name, ["sh"], "root", stdout=PIPE, stderr=PIPE)
-            for name in dict.fromkeys([first, *(host.name for host in cluster.hosts)])
-        }
-        states: dict[str, _State] = self._on_all(self._state)
+        self.errors: dict[str, str] = {}
+        self.shells: dict[str, Any] = {}
+        states: dict[str, _State] = {}
+        names = list(dict.fromkeys([first, *(host.name for host in cluster.hosts)]))
+        while names:
+            for name in names:
+                self.errors.pop(name, None)
+                self.shells[name] = sessions.start(name, ["sh"], "root", stdout=PIPE, stderr=PIPE)
+            states |= self._on(names, self._state)
+            names = sessions.confirm_host_keys(names)
         usual, doubt = median_low([state.clock for state in states.values()] or [(0.0, 0.0)])
         self.now = time.time() + usual
         clocks = {name: state.clock for name, state in states.items()}
@@ -119,7 +124,7 @@ class Journals:
             lines = self._run(name, f"{before} {later}")
             return events.parse(name, lines, ahead)
 
-        answers = self._on_all(read)
+        answers = self._on([*self.shells], read)
         return sorted((event for each in answers.values() for event in each), key=lambda e: e.at)
 
     def _corrected(self, promotion: Promotion) -> Promotion:
@@ -156,11 +161,10 @@ class Journals:
             if (text := line.decode(errors="replace").rstrip()) == END:
                 return lines
             lines.append(text)
-        errors = shell.stderr.read().decode(errors="replace").splitlines()
-        self.errors += [f"{name}: {line}" for line in errors]
+        self.errors[name] = ssh.reason(name, shell.stderr.read())
         raise ConnectionError(name)
 
-    def _on_all(self, action: Callable[[str], Any]) -> dict[str, Any]:
+    def _on(self, names: Sequence[str], action: Callable[[str], Any]) -> dict[str, Any]:
         """Return the results by host, and give up the hosts without one."""
         results = {}
 
@@ -168,7 +172,7 @@ class Journals:
             with suppress(OSError), gevent.Timeout(ANSWER_SECONDS, TimeoutError):
                 results[name] = action(name)
 
-        gevent.joinall([gevent.spawn(attempt, name) for name in self.shells], raise_error=True)
-        for name in self.shells.keys() - results:
+        gevent.joinall([gevent.spawn(attempt, name) for name in names], raise_error=True)
+        for name in names - results.keys():
             self.shells.pop(name).kill()
         return results

@@ -13,6 +13,7 @@ from pgha.model.procedures.upgrade.major import WORK
 from pgha.model.text import listed, printable
 from pgha.operations import sessions
 from pgha.operations.patroni.early_failover import PROGRAM
+from pgha.operations.util import ssh
 from pgha.operations.util.failures import AGAIN, ProgramError
 
 # This also works with the program of version 0.5, since a cluster without etcd cannot be deployed.
@@ -38,18 +39,14 @@ OUTPUT = re.compile(
 
 def compare(cluster: Cluster) -> None:
     """Print the positions, and name the right primary if there is one."""
-    words = ["sh", "-c", SCRIPT, "sh", cluster.postgresql.data_dir]
-    names = [member.name for member in cluster.postgres_members]
-    reads = {name: gevent.spawn(sessions.output_of, name, words, "root") for name in names}
-    gevent.joinall(reads.values(), SECONDS)  # a disk may hang
     members, errors = {}, {}
-    for name, result in reads.items():
-        status, output = result.get() if result.ready() else (1, [])
+    for name, (status, output) in _read(cluster).items():
         if status == 0 and (wal := parse("\n".join(output))):
             members[name] = wal
         else:
-            errors[name] = f"{name}: {printable(''.join(output[-1:])) or 'no answer'}"
-    hint = AGAIN
+            reason = ssh.reason(name, "\n".join(output).encode())
+            errors[name] = f"{name}: {printable(reason)}"
+    hint = ssh.hint(" ".join(errors.values()), AGAIN)
     if members:
         unread = [f"{name} could not be read." for name in errors]
         click.echo("\n".join([*positions.rows(members), *unread, ""]))
@@ -61,6 +58,19 @@ def compare(cluster: Cluster) -> None:
         click.echo(f"{name} has all WAL of the members that could be read.")
         hint = f"If you choose {name}, commits that are only on {listed([*errors])} are lost."
     raise ProgramError(f"could not read the WAL of {listed([*errors])}", [*errors.values()], hint)
+
+
+def _read(cluster: Cluster) -> dict[str, tuple[int, list[str]]]:
+    """Return the status and the output of the script, by member."""
+    words = ["sh", "-c", SCRIPT, "sh", cluster.postgresql.data_dir]
+    names, results = [member.name for member in cluster.postgres_members], {}
+    while names:
+        reads = {name: gevent.spawn(sessions.output_of, name, words, "root") for name in names}
+        gevent.joinall(reads.values(), SECONDS)  # a disk may hang
+        for name, read in reads.items():
+            results[name] = read.get() if read.ready() else (1, [])
+        names = sessions.confirm_host_keys(names)
+    return results
 
 
 def parse(output: str) -> Wal | None:

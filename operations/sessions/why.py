@@ -16,7 +16,7 @@ from pgha.model.diagnosis.why.report import Report, is_healthy, local
 from pgha.model.errors import ClusterError
 from pgha.model.text import listed
 from pgha.operations.sessions.journals import Journals
-from pgha.operations.util import manual
+from pgha.operations.util import manual, ssh
 from pgha.operations.util.failures import ProgramError
 
 NEAR_SECONDS = 900
@@ -27,11 +27,10 @@ def explain(cluster: Cluster, time: float | None) -> None:
     with closing(Journals(cluster)) as journals:
         promotions, members = journals.promotions, journals.members
         if not journals.shells.keys() & cluster.rest_urls:
-            raise ProgramError(
-                "could not read the journal of any database host",
-                journals.errors,
-                "Try ssh to one as the deploying user, and `sudo journalctl` there.",
-            )
+            errors = [f"{name}: {reason}" for name, reason in journals.errors.items()]
+            hint = "Try ssh to one as the deploying user, and `sudo journalctl` there."
+            hint = ssh.hint(" ".join(errors), hint)
+            raise ProgramError("could not read the journal of any database host", errors, hint)
         is_recent = promotions and journals.now - promotions[-1].at < cluster.patroni.ttl
         if not (is_recent or any(map(is_healthy, members.values()))):
             promotions.append(Promotion(journals.now, ""))
@@ -70,7 +69,8 @@ def save(name: str, text: str) -> Path:
 
 def _gaps(journals: Journals, events: Sequence[Event], unread: Sequence[str]) -> Iterator[str]:
     if unread:
-        yield f"The journal of {listed(unread)} could not be read."
+        hint = ssh.hint(" ".join(journals.errors.values()), "")
+        yield f"The journal of {listed(unread)} could not be read. {hint}".rstrip()
     if cut := sorted({event.host for event in events if event.kind is Kind.CUT_OFF}):
         yield f"The journal of {listed(cut)} was read only in part, since that took too long."
     for name, seconds in sorted(journals.ahead.items()):

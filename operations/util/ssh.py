@@ -16,7 +16,7 @@ from typing import Any
 from pyinfra.api import Host
 
 from pgha.model.errors import ClusterError
-from pgha.operations.util import spawning, ssh_prompts
+from pgha.operations.util import screen, spawning, ssh_prompts
 
 CONNECT_SECONDS = 5
 NO_LOGIN = 255  # the exit status of ssh
@@ -28,6 +28,7 @@ CAUSES = re.compile(
     r"|^\S+ Permission denied.*|^Host key verification.*",
     re.MULTILINE,
 )
+UNSAVED = re.compile(r"^Failed to add the host to the list of known hosts .*\)", re.MULTILINE)
 # Options for the user's own shell on a host. They would replace or detach pgha's commands.
 WITHOUT_SHELL = {
     "remotecommand": "none",
@@ -39,9 +40,9 @@ WITHOUT_SHELL = {
 }
 
 
-def command(host: Host, line: str, has_terminal: bool = False) -> list[str]:
+def command(host: Host, line: str, has_terminal: bool = False, level: str = "ERROR") -> list[str]:
     """Return the command with which ssh runs a line on a host."""
-    options = {"LogLevel": "ERROR", "ServerAliveInterval": 15}
+    options = {"LogLevel": level, "ServerAliveInterval": 15}
     if configuration(host)["connecttimeout"] == "none":
         options["ConnectTimeout"] = CONNECT_SECONDS
     words = login(host, _answering_until_exit(host), options, "-t" if has_terminal else "-T")
@@ -109,7 +110,20 @@ def reason(name: str, stderr: bytes) -> str:
 
 def hint(reasons: str, otherwise: str) -> str:
     """Return what to do about some failed logins."""
-    return ssh_prompts.HINT if ssh_prompts.UNKNOWN in reasons else otherwise
+    if ssh_prompts.UNKNOWN in reasons or UNVERIFIED in reasons:
+        return ssh_prompts.HINT
+    if ssh_prompts.LOCKED in reasons:
+        return "Add the key to your agent with ssh-add, or set ssh_key_password in the inventory."
+    return otherwise
+
+
+def report_unsaved_keys(stderr: bytes) -> None:
+    """Show that ssh could not write to known_hosts. It logs that at the level INFO."""
+    for message in UNSAVED.findall(stderr.decode(errors="replace")):
+        _tell_once(f"ssh: {message}")
+
+
+_tell_once = cache(screen.tell)
 
 
 @cache

@@ -70,6 +70,7 @@ def _start(host: Host) -> Master:
             if ssh_prompts.clock() > deadline:
                 raise ConnectionError(f"no login in {seconds} s")
             gevent.sleep(POLL_SECONDS)
+        ssh.report_unsaved_keys(spawning.content(stderr))
         undo.pop_all()
         return Master(control, lifeline)
 

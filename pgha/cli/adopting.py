@@ -18,7 +18,7 @@ from pgha.model.inventory import examples, is_host_address
 from pgha.model.procedures.adopt import OldHost, refusals
 from pgha.model.procedures.adopt.settings import beside_backups, settings
 from pgha.model.settings.literals import wrapped
-from pgha.operations.util import files, ssh, ssh_prompts
+from pgha.operations.util import files, ssh
 
 REPOSITORY = runpy.run_path(str(PROJECT / "group_data/all.py"))["pgbackrest_repository_path"]
 
@@ -85,7 +85,5 @@ def _read(address: str, user: str) -> OldHost:
     if old is None:
         reason = ssh.reason(address, done.stderr.encode())
         hint = f"`ssh {user}@{address} sudo true` must work without a password."
-        if reason == ssh.UNVERIFIED:
-            hint = ssh_prompts.HINT
-        raise ClusterError(f"could not read {address}: {reason}", hint)
+        raise ClusterError(f"could not read {address}: {reason}", ssh.hint(reason, hint))
     return old

@@ -22,7 +22,7 @@ from pgha.model.safety import PatroniMember, leader
 from pgha.model.text import count, duration, listed
 from pgha.operations import preflight, run
 from pgha.operations.internals import runs, transport
-from pgha.operations.util import connection, failures, manual, screen
+from pgha.operations.util import connection, failures, manual, screen, ssh_prompts
 from pgha.operations.util.failures import AGAIN
 from pgha.operations.util.reading import read, read_if_up
 
@@ -67,6 +67,7 @@ def describe(error: ClusterError | None) -> str:
 
 def _with_state(cause: ClusterError | None) -> str:
     runs.stop_hosts()
+    ssh_prompts.has_failed.set()
     known = {*connection.down()} if cause else set()
     cause = cause or ClusterError(f"{count(len(connection.down()), 'host')} did not answer", AGAIN)
     members, conditions = _look()
@@ -81,7 +82,8 @@ def _with_state(cause: ClusterError | None) -> str:
     details += failures.of_requests()
     details += _member_errors(members, cause)
 
-    hint = _advice(cause.hint or AGAIN, lost, conditions)
+    gone = [name for name in lost if ssh_prompts.UNKNOWN not in connection.down()[name]]
+    hint = _advice(cause.hint or AGAIN, gone, conditions)
     error = ClusterError(cause.problem, hint, details[:MOST_DETAILS])
     return "\n".join([*report, f"Error: {error}", _state(members, conditions)])
 

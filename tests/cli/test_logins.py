@@ -69,7 +69,7 @@ SETUPS = {
         {"ssh_key_password": sshd.PASSPHRASE}, config="IdentityFile {keys}/locked"
     ),
     "a wrong passphrase": Setup(
-        {"ssh_key": "{keys}/locked", "ssh_key_password": "other"}, reason="has another passphrase"
+        {"ssh_key": "{keys}/locked", "ssh_key_password": "other"}, reason="locked is wrong"
     ),
     "a passphrase, and no terminal": Setup(
         {"ssh_key": "{keys}/locked"}, reason="locked needs a passphrase"

@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import paramiko
 import pytest
@@ -33,6 +34,8 @@ COMMANDS = {
     "yes": "pgha deploy -y",
     "session": "pgha psql",
     "input from a pipe": "echo SELECT | pgha psql",
+    "positions": "pgha positions",
+    "why": "pgha why",
     "pyinfra": "pyinfra inventory.py deploy.py",
     "pyinfra, yes": "pyinfra inventory.py deploy.py -y",
     "pyinfra, own script": "pyinfra inventory.py own.py -y",
@@ -40,7 +43,7 @@ COMMANDS = {
 
 
 def used_by(command: str) -> set[str]:
-    return {*NAMES[:2]} if "psql" in command else {*NAMES}
+    return {*NAMES[:2]} if "psql" in command or "positions" in command else {*NAMES}
 
 
 class User:
@@ -65,7 +68,11 @@ class User:
         (self.home / ".ssh/known_hosts").touch()
 
     def trust_all(self) -> None:
-        (self.home / ".ssh/known_hosts").write_text(f"* {(self.keys / 'host.pub').read_text()}")
+        self.trust("*")
+
+    def trust(self, names: str) -> None:
+        key = (self.keys / "host.pub").read_text()
+        (self.home / ".ssh/known_hosts").write_text(f"{names} {key}")
 
     def known(self) -> set[str]:
         lines = (self.home / ".ssh/known_hosts").read_text().splitlines()
@@ -159,9 +166,69 @@ class TestScriptAndSession:
         assert sshd.PASSPHRASE not in screen
         assert user.has_logged_in()
 
+    def test_a_key_that_ssh_could_not_save_is_reported(self, user: User, command: str):
+        user.configure(ssh_known_hosts_file="missing/known_hosts")
+        assert user.at_terminal(command, TRUST, "y").count("Failed to add the host") == 1
+
+    def test_batch_mode_has_the_hint_for_ci(self, user: User, command: str):
+        user.configure("BatchMode yes")
+        error = Home(user.home).refused(*command.split()[1:], **user.variables)
+        assert "For CI and Terraform" in error
+
+
+@pytest.mark.parametrize("task", ["positions", "why"])
+class TestOneUnknownHostInAnOutage:
+    def test_its_key_is_confirmed(self, user: User, task: str):
+        user.trust("db1,db3")
+        screen = user.at_terminal(f"pgha {task}", TRUST, "y")
+        assert screen.count(TRUST) == 1
+        assert "host key" not in screen.partition(TRUST)[2].lower()
+        assert "db2" in user.known()
+
+    def test_without_a_terminal_there_is_the_hint_for_ci(self, user: User, task: str):
+        user.trust("db1,db3")
+        error = Home(user.home).refused(task, **user.variables)
+        assert "unknown host key of db2" in error
+        assert "replace a host" not in error
+        assert "For CI and Terraform" in error
+
+
+@pytest.mark.parametrize("answer", [None, "", "y"], ids=["no terminal", "Enter", "yes"])
+def test_only_a_yes_confirms_what_ssh_asks(user: User, answer: str | None):
+    user.configure("AddKeysToAgent ask")
+    user.trust_all()
+    with TemporaryDirectory() as folder, sshd.agent(Path(folder, "agent"), []):
+        user.variables["SSH_AUTH_SOCK"] = f"{folder}/agent"
+        if answer is None:
+            Home(user.home).pgha("logs", "db1", **user.variables)
+        else:
+            user.at_terminal("pgha logs db1", "to agent? [y/N] ", answer)
+        keys = subprocess.run(["ssh-add", "-l"], env=os.environ | user.variables)
+    assert user.has_logged_in()
+    assert (keys.returncode == 0) == (answer == "y")
+
+
+@pytest.mark.parametrize(
+    ("require", "display", "is_used"),
+    [("force", "", True), ("", ":0", True), ("", "", False), ("never", ":0", False)],
+)
+def test_the_users_askpass_answers_as_for_ssh(user: User, require, display, is_used):
+    user.configure(key="locked")
+    user.trust_all()
+    program = user.home / "askpass"
+    program.write_text(f"#!/bin/sh\necho '{sshd.PASSPHRASE}'\n")
+    program.chmod(0o755)
+    variables = user.variables | {"SSH_ASKPASS": str(program), "SSH_ASKPASS_REQUIRE": require}
+    variables |= {"DISPLAY": display, "WAYLAND_DISPLAY": ""}
+    error = Home(user.home).pgha("psql", **variables).stderr
+    assert user.has_logged_in() == is_used
+    assert ("HINT: Add the key to your agent" in error) != is_used
+    plain = subprocess.run(["setsid", "-w", "ssh", "db1", "true"], env=os.environ | variables)
+    assert (plain.returncode == 0) == is_used
+
 
 def test_the_status_waits_for_a_new_host_although_most_hosts_have_answered(user: User):
-    (user.home / ".ssh/known_hosts").write_text(f"db1,db2 {(user.keys / 'host.pub').read_text()}")
+    user.trust("db1,db2")
     user.at_terminal("pgha status", TRUST, "y", thinking=3 * LATE_SECONDS)
     assert "db3" in user.known()
 
@@ -192,6 +259,20 @@ def test_no_secret_reaches_the_environment_of_a_host(user: User, tmp_path_factor
     environment = (keys / "environment").read_text()
     assert "PGTZ=UTC" in environment
     assert [each for each in (*secrets.values(), "of sudo") if each in environment] == []
+
+
+def test_programs_of_own_steps_do_not_inherit_the_password_of_sudo(user: User):
+    (user.home / "bin/rsync").write_text("#!/bin/sh\nenv >environment\n")
+    (user.home / "bin/rsync").chmod(0o755)
+    (user.home / "own.py").write_text(
+        "from pyinfra.operations import files\nfiles.rsync('own.py', 'copy')\n"
+        "from pgha.operations.util.connection import child_environment\n"
+        "print('a child run gets', child_environment()['PGHA_SUDO_PASSWORD'])\n"
+    )
+    user.variables["PGHA_SUDO_PASSWORD"] = "of sudo"
+    screen = user.at_terminal("pyinfra inventory.py own.py -y --limit db1", TRUST, "y")
+    assert "of sudo" not in (user.home / "environment").read_text()
+    assert "a child run gets of sudo" in screen
 
 
 class WantsPassword(paramiko.ServerInterface):

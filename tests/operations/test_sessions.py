@@ -18,7 +18,7 @@ MEMBERS = cluster_with().postgres_members
 
 
 def answer(monkeypatch: pytest.MonkeyPatch, **scripts: str) -> None:
-    monkeypatch.setattr(sessions, "_ssh", lambda name, _: ["sh", "-c", scripts[name]])
+    monkeypatch.setattr(sessions, "_ssh", lambda name, _, **__: ["sh", "-c", scripts[name]])
     monkeypatch.setattr(sessions, "_without_sudo", set())
 
 
@@ -73,7 +73,7 @@ def test_a_signal_for_pgha_also_ends_ssh() -> None:
     ssh = ["sh", "-c", f"{wait}; echo $$; exec sleep 60"]
     script = (
         "import pyinfra_cli; from pgha.operations import sessions;"
-        f" sessions._ssh = lambda *_: {ssh}; sessions.execute('node1', [])"
+        f" sessions._ssh = lambda *_, **__: {ssh}; sessions.execute('node1', [])"
     )
     with subprocess.Popen([sys.executable, "-c", script], cwd=ROOT, stdout=subprocess.PIPE) as pgha:
         assert pgha.stdout

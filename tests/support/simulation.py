@@ -408,7 +408,7 @@ class Simulation:
         with Path(self.log).open("a") as log:
             log.write(f"{host}: {str(command)[-80:]!r}\n")
 
-    def ssh(self, name: str, command: str, *_: object) -> list[str]:
+    def ssh(self, name: str, command: str, *_: object, **__: object) -> list[str]:
         """Return a program that ends as a command over ssh would."""
         host, status = name.removeprefix(PREFIX), 0
         if host in self.down:
