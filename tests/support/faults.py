@@ -73,7 +73,7 @@ class Failing(Simulation):
     def ControlFile(self, _: str, **__: Any) -> str:
         return base64.b64encode((7).to_bytes(8, "little")).decode()
 
-    def ssh(self, name: str, command: str, *more: object) -> list[str]:
+    def ssh(self, name: str, command: str, *more: object, **_: object) -> list[str]:
         host = name.removeprefix(PREFIX)
         if host in self.down or not self.strikes(host, command):
             return super().ssh(name, command, *more)

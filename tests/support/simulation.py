@@ -470,7 +470,7 @@ def install(description: str, kind: type[Simulation] = Simulation) -> Simulation
         _log_reads(Path(simulation.reads))
     else:
         checks.CHECKS, vars(reads)["of_the_checks"] = (), lambda _: []
-    sessions._ssh = simulation.ssh  # type: ignore[assignment]
+    sessions._ssh = simulation.ssh
     tool.check = lambda *_: None
     if not simulation.runs_sessions:
         _replace_sessions(simulation)
@@ -492,7 +492,7 @@ def _replace_sessions(simulation: Simulation) -> None:
     vars(looking)["explain"] = note
     drill._run_trials = lambda *_: note() or []
     # After an adoption, `pgha` becomes a deploy.
-    vars(moving_in)["os"] = SimpleNamespace(execv=lambda *_: sys.exit(0))
+    vars(moving_in)["os"] = SimpleNamespace(execve=lambda *_: sys.exit(0))
 
 
 def _with_other_site(cluster: Cluster, _: object) -> Cluster:
