@@ -49,7 +49,7 @@ ERRORS = (
      "deadlock detected|canceling statement due to (?:conflict with recovery|\\w+ timeout)"
      '|temporary file size exceeds "?temp_file_limit"?|no partition of relation ".*" found'
      '|password authentication failed for user "\\w+"|no pg_hba.conf entry for host "[^"]*"'
-     "|permission denied for \\w+ \\w+", ""),
+     '|pg_hba.conf rejects connection for host "[^"]*"|permission denied for \\w+ \\w+', ""),
 )  # fmt: skip
 
 

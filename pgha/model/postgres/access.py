@@ -12,7 +12,7 @@ IDENT_MAP, LOCAL_MAP = "pgha", "pgha-local"
 OTHER_SITE = " # other site"
 LOOPBACK, ANYWHERE = "127.0.0.1/32", "0.0.0.0/0"
 SYSTEM_ROLES = "postgres,replicator,rewind_user,pgbouncer,monitoring"
-# Patroni parses the lines in its main loop, and takes longer for many short ones than for a list.
+# Patroni parses each line in its main loop, so one line with ten roles is faster than ten lines.
 # PostgreSQL limits only the length of each name, but a person has to read the line, too.
 ROLES_PER_LINE = 10
 
