@@ -34,7 +34,7 @@ cluster_primary_zone = None
 cluster_standby = ""
 cluster_standby_of = ""                     # This is the second site of the cluster in this folder.
 
-# By default, secrets.yml beside the inventory; staging.py prefers secrets-staging.yml. The first
+# By default, secrets.yml beside the inventory; for staging.py, secrets-staging.yml. The first
 # deploy creates it. Keep a copy in a safe place, not in git.
 secrets_file = ""
 # This command prints the secrets, and replaces the file. Example: "sops -d secrets.sops.yml".
