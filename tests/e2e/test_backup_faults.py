@@ -159,9 +159,11 @@ def test_the_primary_host_is_killed_before_it_has_archived_all_wal(
         bed.docker("start", repository)
         wait_until_archived(later[-1:])
         wait_until_archived(backlog)
-        bed.on("pgbackrest", f"systemctl start {ARCHIVE_CHECK}")
     finally:
         bed.docker("start", *down)
+    # pgBackRest's check fails while a member is down.
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
+    bed.on("pgbackrest", f"systemctl start {ARCHIVE_CHECK}")
 
 
 def test_a_switchover_does_not_push_archived_wal_again(cluster: None) -> None:

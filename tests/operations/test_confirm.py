@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 from pyinfra.api.exceptions import DeployError
-from pyinfra.context import ctx_host
+from pyinfra.context import ctx_host, ctx_inventory
 
 from pgha.operations import run
 from pgha.operations.preflight import confirm
@@ -23,7 +23,8 @@ def confirm_run(
 
     monkeypatch.setattr("builtins.input", read_line)
     monkeypatch.setattr("sys.stdin", SimpleNamespace(isatty=lambda: typed is not None))
-    with ctx_host.use(SimpleNamespace(data=data)):
+    inventory = SimpleNamespace(get_override_data=lambda: data)
+    with ctx_host.use(SimpleNamespace(get_deploy_data=dict)), ctx_inventory.use(inventory):
         confirm.require_confirmation("pgha", ["this happens"])
     return len(prompts)
 

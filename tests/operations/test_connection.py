@@ -15,13 +15,10 @@ class Transport:
     """An SSH connection that is open until it is closed."""
 
     def __init__(self) -> None:
-        self.is_open, self.keepalive = True, 0
+        self.is_open = True
 
     def is_active(self) -> bool:
         return self.is_open
-
-    def set_keepalive(self, seconds: int) -> None:
-        self.keepalive = seconds
 
     def close(self) -> None:
         self.is_open = False
@@ -68,7 +65,6 @@ def test_a_read_that_never_returns_is_replaced_by_a_new_connection(host: Host) -
     assert connection.read(lambda: gevent.sleep(60), "unknown") == "unknown"
     assert connection.read(lambda: "answer", "unknown") == "answer"
     assert host.reconnected == 1
-    assert host.current.keepalive
 
 
 def test_a_new_connection_is_only_used_once_it_has_the_lock(

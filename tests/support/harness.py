@@ -166,6 +166,9 @@ class FakeHost:
         self.data: dict[str, Any] = DEFAULTS
         self.wanted: Sequence[File | Directory] = ()
 
+    def get_deploy_data(self) -> dict[str, Any]:
+        return {}
+
     def get_fact(self, fact: type[FactBase[Any]], **arguments: Any) -> Any:
         own = {name: value for name, value in arguments.items() if not name.startswith("_")}
         inspect.signature(fact().command).bind(**own)  # raises TypeError for wrong arguments
@@ -200,7 +203,6 @@ def run(operation: Callable[..., Any], case: Mapping[str, Any]) -> Outcome:
         raise ValueError(f"unknown keys in a case: {unknown}")
     outcome, cluster = Outcome(), cluster_with(**case.get("cluster", {}))
     here = FakeHost(case.get("host", "node1"), case.get("facts", {}), cluster, outcome)
-    here.data = DEFAULTS | case.get("options", {})
     with _fake_pyinfra(case, cluster, here):
         try:
             for command in _inner(operation)(**_arguments(operation, case, cluster)):
@@ -312,7 +314,11 @@ def _inventory(case: Mapping[str, Any], cluster: Cluster, here: FakeHost) -> Sim
         facts = {"HostIdentity": {"ssh_port": 22, "postgres_home": ""}, **facts}
         hosts.setdefault(host.name, kind(host.name, facts, cluster, Outcome()))
     active = {hosts[name] for name in case.get("active", hosts)}
-    return SimpleNamespace(get_host=hosts.__getitem__, get_active_hosts=lambda: active)
+    return SimpleNamespace(
+        get_host=hosts.__getitem__,
+        get_active_hosts=lambda: active,
+        get_override_data=lambda: case.get("options", {}),
+    )
 
 
 def _recording_wanted_files(here: FakeHost) -> Callable[..., ComponentState]:

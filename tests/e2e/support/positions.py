@@ -27,7 +27,7 @@ SELECT json_build_object(
 WITH_MODULES = f"""sh -c "$(sed 's/-m agents.early_failover/-/' {PROGRAM})" """
 GATE = """
 import json
-from pgha.agents.early_failover import dcs, gate, settings
+from agents.early_failover import dcs, gate, settings
 own = settings.load()
 end = own.postgres.position()
 counts = bool(end and own.postgres.remembers(end))
