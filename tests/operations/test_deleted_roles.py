@@ -273,8 +273,8 @@ def test_a_blocker_is_named_and_other_roles_lose_their_access(
 
 @needs_postgres
 def test_the_owner_of_an_enabled_subscription_is_refused(server: Server) -> None:
-    def check() -> None:
-        wanted = server_states.page({"app": {}}, {})
+    def check(**roles: dict[str, str]) -> None:
+        wanted = server_states.page({"app": {}, **roles}, {})
         deleted_roles.require_no_owner(wanted, ask(server, RoleAccess, roles=["alice"]))
 
     server.sql(
@@ -285,6 +285,7 @@ def test_the_owner_of_an_enabled_subscription_is_refused(server: Server) -> None
     server.sql("ALTER SUBSCRIPTION feed ENABLE")
     with pytest.raises(ClusterError, match="owns the subscription feed in the database postgres"):
         check()
+    check(alice={})  # she is back in the settings
 
 
 @needs_postgres

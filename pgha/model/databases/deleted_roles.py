@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, TypedDict
 
 from pgha.model.errors import ClusterError
-from pgha.model.settings.databases import Objects, absent
+from pgha.model.settings.databases import Objects, absent, present
 from pgha.model.sql import array, literal, name_of
 from pgha.model.text import printable, some
 
@@ -121,7 +121,7 @@ def require_no_owner(wanted: Objects, access: Access) -> None:
             " name another owner in postgresql_databases, or drop the database.",
         )
     for name, database, role in access["subscriptions"]:
-        if database not in absent(wanted.databases):
+        if role not in present(wanted.roles) and database not in absent(wanted.databases):
             raise ClusterError(
                 f"cannot end the access of {role}: it owns the subscription {printable(name)} in"
                 f" the database {printable(database)}, which would stop",
