@@ -85,6 +85,8 @@ def find(text: str, now: float | None = None) -> Moment | None:
     padded = f"0{clock}" if clock[1:2] == ":" else clock or "00:00"
     try:
         at = _combine(day, padded + OFFSETS.get(zone, zone), now)
+    except ClusterError:
+        raise
     except (ValueError, OverflowError):
         return None
     return Moment(at, not day[:1].isdigit(), is_local=not zone, is_day=not clock)
@@ -95,8 +97,12 @@ def _combine(day: str, clock: str, now: float) -> float:
     if day[:1].isdigit():
         return datetime.fromisoformat(f"{day} {clock}").astimezone().timestamp()
     of_day = datetime.fromisoformat(f"2000-01-01 {clock}").timetz()
-    # "Yesterday" is that of the user's calendar, whatever the zone of the time.
-    today = datetime.combine(datetime.fromtimestamp(now, None if day else of_day.tzinfo), of_day)
+    today = datetime.combine(datetime.fromtimestamp(now, of_day.tzinfo), of_day)
+    if day and today.date() != datetime.fromtimestamp(now).date():
+        raise ClusterError(
+            f"{day.lower()} is another day in that time zone than on this machine",
+            "Write the date, such as 2026-03-01.",
+        )
     is_ahead = today.timestamp() > now + AHEAD_SECONDS
     return (today - timedelta(days=DAYS_AGO.get(day, is_ahead))).timestamp()
 

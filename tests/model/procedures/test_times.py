@@ -60,7 +60,6 @@ def test_each_spelling_of_an_age_means_the_same() -> None:
         ("9:00", "2026-03-02 09:00+01"),
         ("10:04", "2026-03-02 10:04+01"),  # of a clock that is ahead
         ("today 14:30", "2026-03-02 14:30+01"),
-        ("yesterday 22:00-12:00", "2026-03-01 22:00-12"),  # it is still March 1 there
         ("yesterday", "2026-03-01 00:00+01"),
         ("2025-07-01", "2025-07-01 00:00+02"),
         ("20260301T143512Z", "2026-03-01 14:35:12Z"),
@@ -90,9 +89,9 @@ def test_what_is_no_certain_time_is_refused(text: str) -> None:
         times.parse(text, NOW)
 
 
-def test_yesterday_is_that_of_the_user_in_any_zone() -> None:
-    moment = times.parse("yesterday 23:00 UTC", seconds("2026-03-02 00:30+01:00"))
-    assert moment.at == seconds("2026-03-01 23:00+00:00")
+def test_yesterday_is_not_guessed_if_the_zone_has_another_date() -> None:
+    with pytest.raises(ClusterError, match="another day in that time zone"):
+        times.parse("yesterday 23:00 UTC", seconds("2026-03-02 00:30+01:00"))
 
 
 def test_a_capital_m_is_not_taken_for_minutes() -> None:
