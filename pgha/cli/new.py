@@ -84,9 +84,8 @@ def _is_complete(folder: Path, target: str) -> bool:
             return path.is_file()  # pgha adds each private file when it writes it
         case "inventory.py":
             return bool(CLUSTER.search(text))
-    # New settings would rename a cluster that has been deployed with the default name.
-    has_settings = path.is_file() or (folder / "secrets.yml").exists()
-    return "cluster_name" in text or (has_settings and _is_complete(folder, "inventory.py"))
+    # New settings would change a cluster that has been deployed with the defaults.
+    return "cluster_name" in text or _is_complete(folder, "inventory.py")
 
 
 def _name(folder: Path) -> str:

@@ -225,8 +225,7 @@ def test_the_folder_of_an_earlier_release_gets_only_the_two_scripts(tmp_path):
     folder = tmp_path / "Shop 1"
     folder.mkdir()
     (folder / "inventory.py").write_text("postgres = etcd = haproxy = pgbackrest = ['10.0.0.1']")
-    for name in ("secrets.yml", ".gitignore"):
-        (folder / name).write_text("secrets.yml")
+    (folder / ".gitignore").write_text("secrets.yml")
     before = contents(folder)
     assert Home(tmp_path).pgha("new", "Shop 1").returncode == 0
     assert contents(folder).items() >= before.items()
