@@ -65,5 +65,5 @@ def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
         assert bed.sql(node, "SHOW server_version_num").startswith(str(version))
         assert_nothing_is_lost(node, pooled)
     assert "role shop can log in" in pgha("drift", folder=folder, status=3)
-    bed.sql(bed.primary(), "ALTER ROLE shop NOLOGIN")
+    pgha("psql", "-c", "ALTER ROLE shop NOLOGIN", folder=folder)
     assert "matches its settings" in pgha("drift", folder=folder)
