@@ -3,6 +3,8 @@
 These steps get the values of operations/clients.py. Only a deploy of the project runs them.
 """
 
+from pathlib import Path
+
 from pgha.facts.tls import TrustedServers
 from pgha.model import tasks
 from pgha.model.cluster import Cluster, Node
@@ -52,7 +54,8 @@ def remind(cluster: Cluster, has_lost_proxy: bool = False) -> None:
 
 
 def _are_left_out() -> bool:
-    return not tasks.own_script and project_folder.configures_pgha()
+    has_script = project_folder.configures_pgha() and Path("deploy.py").is_file()
+    return has_script and not tasks.own_script
 
 
 def _has_new_secrets() -> bool:
