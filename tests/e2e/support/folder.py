@@ -39,6 +39,7 @@ class Folder:
             else f"packages_pgdg_apt_url = '{system.pgdg_apt_url}'"
         )
         (self.path / "group_data").mkdir(parents=True, exist_ok=True)
+        (self.path / "config.py").write_text("import pyinfra_pgha.configure\n")
         (self.path / "group_data" / "all.py").write_text(
             f"cluster_client_networks = ['{subnet(bed.NAME)}']\n"
             f"postgresql_version = {system.postgresql_version}\n"
