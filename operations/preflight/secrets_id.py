@@ -63,7 +63,7 @@ def compare(node: Node) -> None:
 @once
 def _hosts() -> identity.Hosts:
     """Read the hosts of this run. Before a change, read the others too if these have no ID."""
-    active = run.active_hosts()
+    active = sorted(run.active_hosts())  # so that each run names the same host in a refusal
     hosts = _read(active)
     if run.task().writes_settings and not identity.id_on(hosts):
         hosts |= _read([each.name for each in run.cluster().hosts if each.name not in active])
