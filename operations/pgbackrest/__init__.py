@@ -51,4 +51,5 @@ def start_backups(node: Node, secrets: Secrets, primary: str = "") -> None:
         hosts.create_stanza(node=node)
     clones.deploy_readers(node, secrets)
     inspection.install(node=node)
+    restore_test.install(node=node)
     restore_test.install_timers(node=node, secrets=secrets)

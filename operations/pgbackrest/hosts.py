@@ -9,6 +9,7 @@ from typing import Any
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from pgha.agents import fork
 from pgha.agents.common import origin
 from pgha.agents.early_failover.settings import TIMELINES
 from pgha.agents.early_failover.status import VOTED
@@ -30,7 +31,7 @@ from pgha.model.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 from pgha.operations import Commands, operation, run
 from pgha.operations.pgbackrest import claim, repositories, site, turns
 from pgha.operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS, private
-from pgha.operations.util import failures, files, services, units
+from pgha.operations.util import failures, files, programs, services, units
 from pgha.operations.util.errors import refuse_or_skip
 from pgha.operations.util.files import Directory, File
 from pgha.operations.util.reading import read
@@ -44,6 +45,7 @@ SERVER = "pgbackrest-server.service"
 SERVER_UNIT = f"{UNITS}/{SERVER}"
 RECEIVED = f"{SOCKET_DIR}/pgha-received"
 TEST_REPOSITORIES = "/usr/local/bin/pgha-test-repositories"
+ENDS_BEFORE = "/usr/local/bin/pgha-ends-before"
 
 
 @operation("Configure WAL archiving")
@@ -59,9 +61,11 @@ def configure_database_host(node: Node, secrets: Secrets) -> Commands:
         *_archive_command(node, secrets),
         *_server_unit(node),
     ]
-    current = files.read(desired, _server_names(node), also=[SERVER_UNIT])
+    program = programs.of(fork, ENDS_BEFORE)  # first, since pgha-archive-get needs it
+    current = files.read([*program, *desired], _server_names(node), also=[SERVER_UNIT])
+    commands = [*files.write(files.differing(program, current), programs.remove_others(fork))]
     changed = files.differing(desired, current)
-    commands = [*files.write(changed), *_update_server(node, current, changed)]
+    commands += [*files.write(changed), *_update_server(node, current, changed)]
     if not commands:
         host.noop("archiving is configured")
     yield from commands
@@ -83,6 +87,7 @@ def _reading_scripts(node: Node) -> list[File]:
         unreachable=unreachable,
         other=cluster.other,
         site_config=site.CLIENT_CONFIG,
+        ends_before=ENDS_BEFORE,
         controldata=f"{node.platform.postgresql_bin}/pg_controldata",
         # Until HAProxy's next check, a second for it, and one for a repeated connection.
         notice_seconds=math.ceil(cluster.haproxy.check_ms / 1000) + 2,

@@ -1,24 +1,24 @@
 """Scheduled checks of the backups: pgBackRest's check and verify, and a restore test."""
 
-import shlex
-
 from pyinfra import host
 
+from pgha.agents import restore as agent
+from pgha.agents.restore import copy
 from pgha.facts.as_owner import AS_OWNER
 from pgha.facts.disks import RoomForCopy
 from pgha.facts.pgbackrest import INSPECT
 from pgha.facts.postgresql import DatabaseMebibytes
 from pgha.facts.together import Request
 from pgha.model.cluster import SOCKET_DIR, Cluster, Node
-from pgha.model.postgres import patroni_config
+from pgha.model.postgres import patroni_config, session
 from pgha.model.secrets import Secrets
 from pgha.model.settings.repositories import MAIN
 from pgha.model.systems.extensions import PRELOAD
 from pgha.model.systems.sizing import kilobytes
 from pgha.operations import Commands, operation, run
-from pgha.operations.pgbackrest import inspection, repositories, site, turns
+from pgha.operations.pgbackrest import inspection, repositories, restore_agent, site, turns
 from pgha.operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
-from pgha.operations.util import files
+from pgha.operations.util import files, programs
 from pgha.operations.util.files import Directory, File
 from pgha.operations.util.reading import read_if_up
 
@@ -69,12 +69,32 @@ def warnings(node: Node) -> list[str]:
 
 
 def needed_mib(cluster: Cluster, backup_mib: int) -> int:
-    return backup_mib * 11 // 10 + _wal_mib(cluster)
+    return copy.needed_mib(backup_mib, _wal_mib(cluster))
 
 
 def _wal_mib(cluster: Cluster) -> int:
     """Return the WAL of two checkpoints, which a recovery may keep."""
     return kilobytes(patroni_config.parameters(cluster).get("max_wal_size", "1GB"), 1024) // 512
+
+
+@operation("Install the restore test")
+def install(node: Node) -> Commands:
+    desired = restore_agent.files(node, copy_settings(node.cluster), "restore/pgha-restore-test.j2")
+    yield from files.update(desired, "already installed", programs.remove_others(agent))
+
+
+def copy_settings(cluster: Cluster) -> copy.Copy:
+    settings = cluster.pgbackrest
+    return copy.Copy(
+        program=RESTORE_TEST, work_dir=settings.restore_test_path, stanza=cluster.stanza,
+        pgbackrest=["pgbackrest", f"--config={RESTORE_TEST_CONFIG}", f"--stanza={cluster.stanza}"],
+        keep_reserve=repositories.KEEP_RESERVE, is_on_member=not cluster.has_repository_host,
+        libraries=patroni_config.parameters(cluster).get(PRELOAD, ""), wal_mib=_wal_mib(cluster),
+        database=cluster.app.database, owner=cluster.app.role,
+        query=settings.restore_test_query, expected=settings.restore_test_expected,
+        options=session.options_by_version(), app_options=session.options_by_version("limits"),
+        list_databases=session.DATABASES,
+    )  # fmt: skip
 
 
 @operation("Schedule backup checks")
@@ -122,18 +142,6 @@ def first_checks(cluster: Cluster) -> str:
 def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
     cluster = node.cluster
     settings = cluster.pgbackrest
-    parameters = patroni_config.parameters(cluster)
-    restore_test = files.render(
-        "restore/pgha-restore-test.j2",
-        cluster=cluster,
-        bin=node.platform.postgresql_bin,
-        config=RESTORE_TEST_CONFIG,
-        keep_reserve=repositories.KEEP_RESERVE,
-        wal_mib=_wal_mib(cluster),
-        libraries=shlex.quote(parameters.get(PRELOAD, "")),
-        query=shlex.quote(settings.restore_test_query),
-        expected=shlex.quote(settings.restore_test_expected),
-    )
     check = files.render(
         "restore/pgha-check.j2",
         cluster=cluster,
@@ -161,7 +169,6 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
         # Readable by all, since node_exporter runs as another user.
         Directory(settings.metrics_path, "postgres", "postgres"),
         _config(node, secrets),
-        File(RESTORE_TEST, restore_test, mode="755"),
         File(CHECK, check, mode="755"),
         File(f"{repositories.UNITS}/pgha-check@.service", service),
         *(_timer(cluster, job, when) for job, when in schedules(cluster).items() if when),

@@ -32,12 +32,23 @@ def modules(package: ModuleType, folder: str) -> list[File]:
     return [File(f"{folder}/{name}", text) for name, text in _sources(package).items()]
 
 
-def of(package: ModuleType, launcher: str, has_patroni: bool = True) -> list[File]:
-    """Return the files of a program, and last its launcher."""
-    folder = _folder(package)
-    python = f'"$({PATRONI_PYTHON if has_patroni else OTHER_PYTHON})" -ES'
-    name = package.__name__.removeprefix("pgha.")
-    script = files.render("system/launcher.j2", folder=folder, python=python, name=name)
+def of(
+    package: ModuleType,
+    launcher: str,
+    has_patroni: bool = True,
+    template: str = "system/launcher.j2",
+    folder_name: str = "",
+    **values: object,
+) -> list[File]:
+    """Return the files of a program, and last its launcher.
+
+    + template, values: for a launcher that does more than start the package
+    + folder_name: for a copy of the package that `remove_others` leaves alone
+    """
+    folder = _folder(package, folder_name)
+    interpreter = f'"$({PATRONI_PYTHON if has_patroni else OTHER_PYTHON})"'
+    python, name = f"{interpreter} -ES", package.__name__.removeprefix("pgha.")
+    script = files.render(template, folder=folder, interpreter=interpreter, name=name, **values)
     desired = modules(package, folder)
     names = (name.removesuffix(".py").replace("/", ".") for name in _sources(package))
     # Without the sync, a power failure could leave the new launcher with empty modules.
@@ -58,9 +69,9 @@ def remove_others(package: ModuleType, old: str = "") -> str:
     return f'for each in {others} {old}; do [ "$each" = {folder} ] || rm -rf "$each"; done'
 
 
-def _folder(package: ModuleType) -> str:
+def _folder(package: ModuleType, name: str = "") -> str:
     digest = hashlib.sha256(repr(_sources(package)).encode()).hexdigest()
-    return f"{LIBRARY}/{package.__name__.removeprefix('pgha.agents.')}-{digest[:12]}"
+    return f"{LIBRARY}/{name or package.__name__.removeprefix('pgha.agents.')}-{digest[:12]}"
 
 
 @cache

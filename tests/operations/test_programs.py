@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from pgha.agents import early_failover, findings, site_guard
+from pgha.agents import early_failover, findings, fork, restore, site_guard
 from pgha.operations.util import files, programs
 
 pytestmark = pytest.mark.slow
@@ -55,7 +55,7 @@ def test_a_version_that_cannot_be_imported_does_not_replace_the_old_one(install,
     assert usage(tmp_path).startswith("Usage: pgha-early-failover")
 
 
-@pytest.mark.parametrize("package", [findings, site_guard])
+@pytest.mark.parametrize("package", [findings, fork, restore, site_guard])
 def test_the_other_programs_can_be_imported_alone(install, package):
     assert not any(map(run, install(package)))
 

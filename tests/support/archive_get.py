@@ -4,7 +4,9 @@ import os
 import subprocess
 from pathlib import Path
 
-from pgha.operations.util import files
+from pgha.agents import fork
+from pgha.operations.util import files, programs
+from tests.support import agents
 
 SEGMENT, NEXT, HISTORY = "00000002000000000000000A", "00000002000000000000000B", "00000003.history"
 UNREACHABLE = 103  # pgBackRest's exit status if it cannot connect to the repository
@@ -23,9 +25,11 @@ class Archive:
             controldata=folder / "pg_controldata", notice_seconds=3, voted=folder / "voted",
             other=has_other_site and {"stanza": "paris"}, site_config="site.conf",
             is_delayed=is_delayed, name="node2", curl="sh curl", rest_url="",
-            has_gate=has_gate,
+            has_gate=has_gate, ends_before=folder / "ends-before",
         )  # fmt: skip
         (folder / "get").write_text(text)
+        with agents.below(folder) as program:
+            program += programs.of(fork, f"{folder}/ends-before", has_patroni=False)
         fake = folder / "pgbackrest"
         fake.write_text(f'#!/bin/sh\necho "$*" >>{self.log}\nexit $(cat {self.status})\n')
         fake.chmod(0o755)

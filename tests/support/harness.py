@@ -20,8 +20,8 @@ parentheses:
     facts:       values by class name, in the notation of fact_values.py. `in turn: [...]` returns
                  one value after the other.
     peers:       facts of other hosts by name, or "unreachable"
-    commands:    exactly the commands that run, as `line_of` prints them. A mapping also checks
-                 `stdin`, or `stdin_has`, a list of parts.
+    commands:    exactly the commands that run, as `line_of` prints them, without an agent's
+                 modules. A mapping also checks `stdin`, or `stdin_has`, a list of parts.
     noop:        the exact text of host.noop
     logs:        parts of the log
     refuses:     parts of the error's message
@@ -105,6 +105,9 @@ WRITE = re.compile(
     r"install -D (?P<options>.+?) /dev/stdin (?P<staged>\S+)"
     r" && (?:(?P<check>.+?) && )?mv -f (?P=staged) (?P<path>\S+)"
 )
+# The modules of an agent, and the check of its launcher: see test_programs.py.
+MODULE = re.compile(r"write /usr/local/lib/pgha/\w+-DIGEST/\S+[.]py root:root 644$")
+IMPORTS = re.compile(r".*\(cd /usr/local/lib/pgha/(\w+-DIGEST) && umask .*")
 CREATE = re.compile(r"install -d (?P<options>(?:-\w \S+ )+)(?P<path>\S+)")
 
 
@@ -121,6 +124,7 @@ def line_of(command: StringCommand) -> str:
     line = re.sub(r"(?<=/lib/pgha/)(\w+)-[0-9a-f]{12}", r"\1-DIGEST", line)
     if match := WRITE.match(line):
         check = match["check"] and f" if {match['check'].replace(match['staged'], '{}')}"
+        check = check and IMPORTS.sub(r" if \1 imports", check)
         return f"write {_target(match)}{check or ''}{line[match.end() :]}"
     if match := CREATE.match(line):
         return f"create {_target(match)}{line[match.end() :]}"
@@ -217,8 +221,9 @@ def check(outcome: Outcome, case: Mapping[str, Any]) -> None:
     """Assert that the outcome is the one that the case describes."""
     expected = case.get("commands", [])
     lines = [entry if isinstance(entry, str) else entry["command"] for entry in expected]
-    assert [line_of(command) for command in outcome.commands] == lines
-    for command, entry in zip(outcome.commands, expected, strict=True):
+    commands = [command for command in outcome.commands if not MODULE.match(line_of(command))]
+    assert [line_of(command) for command in commands] == lines
+    for command, entry in zip(commands, expected, strict=True):
         if isinstance(entry, dict):
             _check_stdin(stdin(command), entry)
     assert outcome.noop == case.get("noop")

@@ -13,7 +13,7 @@ from pgha.operations.sessions.copies.copy import Database
 from pgha.operations.sessions.psql import Tools
 from tests.support.local_postgres import Server
 
-# As in the sandbox.conf of pgha-restore-test.
+# As in the sandbox.conf of pgha/agents/restore/lending.py.
 OPTIONS = (
     "-c logging_collector=on -c log_destination=jsonlog -c log_directory=pgha-log"
     " -c log_filename=copy -c log_rotation_size=0 -c log_rotation_age=0 -c autovacuum=off"

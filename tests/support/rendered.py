@@ -78,6 +78,7 @@ OPERATIONS: dict[str, list[Any]] = {
         ssh_trust.exchange_keys,
         pgbackrest.configure_repository_host,
         inspection.install,
+        restore_test.install,
         restore_test.install_timers,
         clones.allow_readers,
     ],
@@ -195,6 +196,7 @@ def _bucket(platform: str) -> dict[tuple[str, str], str]:
         (pgbackrest.configure_sharing, "node4", members),
         (pgbackrest.configure_repository_host, "node4", members),
         (pgbackrest.configure_database_host, "node4", members),
+        (restore_test.install, "node4", members),
         (restore_test.install_timers, "node4", members),
     ]
     return {

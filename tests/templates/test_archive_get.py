@@ -201,6 +201,15 @@ def test_a_replica_gets_no_wal_beyond_the_end_of_a_timeline(
     assert archive.get(segment, f"{tmp_path}/rewound") == 0, "pg_rewind needs diverged WAL"
 
 
+@pytest.mark.parametrize("defect", ["exit 1", "exit 127", "kill -9 $$"])
+def test_only_a_segment_of_an_earlier_timeline_needs_python(tmp_path: Path, defect: str) -> None:
+    later = "00000003000000000000000B"
+    archive = catching_up(tmp_path, f"{SEGMENT}|{later}", {3: "2\t0/B000000\tx"}, is_delayed=False)
+    (tmp_path / "ends-before").write_text(f"#!/bin/sh\necho $1 >>{tmp_path}/started; {defect}\n")
+    assert [archive.get(SEGMENT), archive.get(later)] == [1, 0]
+    assert (tmp_path / "started").read_text() == f"{SEGMENT}\n"
+
+
 def test_a_delayed_replica_looks_for_a_timeline_every_five_seconds(tmp_path: Path) -> None:
     archive = catching_up(tmp_path, f"{SEGMENT}|{NEXT}", {})
     assert [archive.get(SEGMENT), archive.get(NEXT)] == [0, 0]

@@ -30,8 +30,9 @@ from pgha.operations.procedures.restore.plan import (
     runs_restored,
     work_dir,
 )
-from pgha.operations.procedures.restore.recover import SCRIPT, UNIT
+from pgha.operations.procedures.restore.recover import MODULES, SCRIPT, UNIT
 from pgha.operations.util import units
+from pgha.operations.util.programs import LIBRARY
 from pgha.operations.util.reading import read
 from pgha.operations.util.screen import say
 from pgha.operations.util.wait import retry
@@ -115,7 +116,8 @@ def remove_plan(cluster: Cluster) -> StringCommand:
     # The plan comes first. If this is interrupted, the next restore removes the other files.
     return StringCommand(
         f"{AS_OWNER}systemctl stop 'pgha-restore@*.service' && as_owner rm -f",
-        QuoteString(f"{work}/plan"), "&& rm -f", UNIT, SCRIPT, "&& systemctl daemon-reload",
+        QuoteString(f"{work}/plan"), "&& rm -f", UNIT, SCRIPT,
+        f"&& rm -rf {LIBRARY}/{MODULES}-* && systemctl daemon-reload",
         *wal_directory.and_remove(cluster, restored_dir(cluster)),
         "&& as_owner rm -rf", QuoteString(restored_dir(cluster)), QuoteString(work),
     )  # fmt: skip

@@ -1,23 +1,24 @@
 """Recover the restored database to its target, and promote it.
 
-The script pgha-restore does both outside the data directory. It runs in a systemd unit, which
-continues if this run is interrupted.
+pgha-restore (pgha/agents/restore/cluster.py) does both outside the data directory. It runs in a
+systemd unit, which continues if this run is interrupted.
 """
 
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from pgha.agents.restore.state import Restore
 from pgha.facts.archive import ArchivedSegment
 from pgha.facts.as_owner import AS_OWNER
 from pgha.facts.restorable import ArchiveListing
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
-from pgha.model.postgres import patroni_config
+from pgha.model.postgres import patroni_config, session
 from pgha.model.procedures.restore.targets import Target, parse_target
 from pgha.model.tasks import command
 from pgha.operations import Commands, operation, postgresql
 from pgha.operations.patroni import wal_directory
-from pgha.operations.pgbackrest import place
+from pgha.operations.pgbackrest import place, restore_agent
 from pgha.operations.pgbackrest.clones import SOURCE_CONFIG
 from pgha.operations.procedures.restore.plan import (
     RestorePlan,
@@ -37,6 +38,8 @@ from pgha.operations.util.wait import wait_until
 ARCHIVED_SECONDS = 120.0
 SCRIPT = "/usr/local/sbin/pgha-restore"
 UNIT = "/etc/systemd/system/pgha-restore@.service"
+# A restore brings its own copy of the agent: it needs no deploy, and leaves the deployed one alone.
+MODULES = "cluster_restore"
 
 
 @operation("Write the restore plan")
@@ -163,7 +166,7 @@ def _run_step(cluster: Cluster, step: str) -> Commands:
 def script_files(
     node: Node, plan: RestorePlan, timeline: int, highest: int
 ) -> list[File | Directory]:
-    """Return the script for the restored host and its unit.
+    """Return the program for the restored host and its unit.
 
     + timeline: the timeline that recovery follows
     + highest: the highest timeline ID in use
@@ -172,26 +175,24 @@ def script_files(
     target = Target("latest") if plan.is_undo else parse_target(plan.target)
     # Data can follow its own timeline as `current` even if the archive lacks its history file.
     is_current = plan.is_undo or target.kind == "backup"
-    script = files.render(
-        "restore/pgha-restore.j2",
-        bin=node.platform.postgresql_bin,
-        work=work_dir(cluster),
-        run="/run/pgha-restore",
-        directory=plan.source,
-        wal_script=cluster.wal_script,
-        stanza=plan.origin or cluster.stanza,
-        config=SOURCE_CONFIG if plan.origin else "",
-        port=cluster.postgresql.port,
-        backups=plan.backups,
-        repository=plan.repository,
-        as_of=plan.as_of,
-        # The script passes this as an argument. Only postgresql.conf needs the quotes.
-        target=target.recovery_setting.replace("'", ""),
-        inclusive=target.inclusive,
-        timeline=timeline,
-        follow="current" if is_current else timeline,
-        highest=highest,
+    stanza = plan.origin or cluster.stanza
+    pgbackrest = [
+        "pgbackrest", *([f"--config={SOURCE_CONFIG}"] if plan.origin else []), f"--stanza={stanza}",
+        f"--pg1-path={plan.source}", f"--repo={plan.repository}",
+        *([f"--repo-target-time={plan.as_of}"] if plan.as_of else []),
+    ]  # fmt: skip
+    settings = Restore(
+        program=SCRIPT, work_dir=work_dir(cluster), data_dir=plan.source,
+        run_dir="/run/pgha-restore", port=cluster.postgresql.port, stanza=stanza,
+        pgbackrest=pgbackrest, is_clone=bool(plan.origin), as_of=plan.as_of,
+        backups=[*plan.backups],
+        # The program passes this as an argument. Only postgresql.conf needs the quotes.
+        target=target.recovery_setting.replace("'", ""), inclusive=target.inclusive,
+        timeline=timeline, follow="current" if is_current else str(timeline), highest=highest,
         shared_buffers=patroni_config.parameters(cluster).get("shared_buffers", "128MB"),
-    )
+        wal_script=cluster.wal_script,
+        options=session.options_by_version(), list_databases=session.DATABASES,
+    )  # fmt: skip
+    program = restore_agent.files(node, settings, "restore/pgha-restore.j2", MODULES)
     unit = files.render("restore/pgha-restore.service.j2", cluster=cluster, script=SCRIPT)
-    return [File(SCRIPT, script, mode="755", check="sh -n {}"), File(UNIT, unit)]
+    return [*program, File(UNIT, unit)]

@@ -10,6 +10,8 @@ from itertools import chain
 from typing import Any
 
 from pgha import PROJECT
+from pgha.agents.restore.actions import READY
+from pgha.agents.restore.dump import END_PREPARED
 from pgha.facts import MARK, own_output
 from pgha.model.cluster import SOCKET_DIR, Node
 from pgha.model.errors import ClusterError
@@ -27,7 +29,6 @@ from pgha.operations.sessions.psql import Session, SessionError, Tools
 from pgha.operations.util.failures import ProgramError
 from pgha.operations.util.screen import Line, step, tell
 
-READY = "the copy is ready"
 UNQUALIFIED = r'(function [^.(]+\(.*|(relation|type) "[^.]+"|operator) does not exist'
 
 
@@ -168,7 +169,4 @@ def prepare(copy: Database) -> None:
             f"there was no database {copy.name} at the target",
             f"These databases existed then: {some(databases, 20)}.",
         )
-    copy.session.run(
-        "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts"
-        " WHERE database = current_database() \\gexec\n"
-    )
+    copy.session.run(END_PREPARED)

@@ -21,9 +21,14 @@ def format_lsn(lsn: int) -> str:
     return f"{lsn >> 32:X}/{lsn & 0xFFFFFFFF:X}"
 
 
-def segment_number(name: str) -> int:
+def segment_number(name: str, segment_bytes: int = SEGMENT_BYTES) -> int:
     """Return the number of a segment, counted from LSN 0/0 on any timeline."""
-    return int(name[8:16], 16) * SEGMENTS_PER_FILE_ID + int(name[16:24], 16)
+    return (int(name[8:16], 16) << 32) // segment_bytes + int(name[16:24], 16)
+
+
+def segment_end(name: str, segment_bytes: int) -> int:
+    """Return the LSN at which a segment ends."""
+    return (segment_number(name, segment_bytes) + 1) * segment_bytes
 
 
 def segment_name(timeline: int, number: int) -> str:

@@ -51,6 +51,12 @@ def options(version: int = OLDEST, *groups: str, **changes: str | None) -> str:
     )
 
 
+def options_by_version(*groups: str) -> dict[str, str]:
+    """Return PGOPTIONS for an agent, by the first version that accepts them."""
+    versions = sorted({max(OLDEST, since) for since in (OLDEST, *SINCE.values())})
+    return {str(version): options(version, *groups) for version in versions}
+
+
 def options_in_shell(data_dir: str, *groups: str) -> str:
     """Return PGOPTIONS as a word of a script, which reads the version from a data directory."""
     old, new = (options(version, *groups) for version in (OLDEST, 17))

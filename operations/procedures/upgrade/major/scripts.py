@@ -5,6 +5,7 @@ import shlex
 from dataclasses import asdict
 
 from pgha.agents import upgrade
+from pgha.agents.restore.isolation import NO_WORKERS, PRIVATE, as_options
 from pgha.agents.upgrade.member import Settings
 from pgha.facts.as_owner import AS_OWNER
 from pgha.model.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
@@ -51,6 +52,7 @@ def pg_upgrade(old: Node, new: int) -> File:
     content = files.render(
         "upgrade/pgha-pg-upgrade.j2", **programs(old, new), socket_dir=SOCKET_DIR,
         port=old.cluster.postgresql.port, bundle=BUNDLE, log=LOG,
+        private=" ".join(as_options(PRIVATE)), no_workers=" ".join(as_options(NO_WORKERS)),
     )  # fmt: skip
     return File(PG_UPGRADE, content, mode="755")
 

@@ -2,6 +2,7 @@ platform: el8
 facts:
   FilesAndUnits: {paths: none}
 commands:
+- write /usr/local/bin/pgha-ends-before root:root 755 if fork-DIGEST imports && for each in /usr/local/lib/pgha/fork-* ; do [ "$each" = /usr/local/lib/pgha/fork-DIGEST ] || rm -rf "$each"; done
 - create /var/spool/pgbackrest postgres:postgres 750
 - create /var/log/pgbackrest postgres:postgres 750
 - write /etc/pgbackrest.conf postgres:postgres 600

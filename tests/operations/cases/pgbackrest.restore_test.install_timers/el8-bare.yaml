@@ -14,8 +14,6 @@ commands:
   - |
     [pgha]
     pg1-path=/data/pgha-restore-test/data
-- command: write /usr/local/bin/pgha-restore-test root:root 755
-  stdin_has: ["PGHA_BIN:-/usr/pgsql-18/bin", "wal_mib=2048"]
 - write /usr/local/bin/pgha-check root:root 755
 - command: write /etc/systemd/system/pgha-check@.service root:root 644
   stdin_has:

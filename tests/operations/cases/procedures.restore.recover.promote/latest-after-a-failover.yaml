@@ -7,10 +7,10 @@ facts:
 peers:
   pgbackrest: {ArchiveListing: {newest: 4}}
 commands:
-- command: write /usr/local/sbin/pgha-restore root:root 755 if sh -n {}
+- command: write /usr/local/sbin/pgha-restore root:root 755 if cluster_restore-DIGEST imports
   stdin_has:
-  - "timeline='4'"
-  - "follow='4'"
-  - "highest='4'"
+  - '"timeline": 4,'
+  - '"follow": "4"'
+  - '"highest": 4,'
 - write /etc/systemd/system/pgha-restore@.service root:root 644 && systemctl daemon-reload
 - systemctl start --no-block pgha-restore@promote.service

@@ -10,13 +10,13 @@ commands:
 - command: write /data/pgdata.restore/plan postgres:postgres 600
   stdin_has:
   - '"target": "2026-03-01 12:00:00Z"'
-- command: write /usr/local/sbin/pgha-restore root:root 755 if sh -n {}
+- command: write /usr/local/sbin/pgha-restore root:root 755 if cluster_restore-DIGEST imports
   stdin_has:
   - "export LC_ALL=C PATH='/usr/pgsql-18/bin':/usr/bin:/bin"
-  - "timeline='3'"
-  - "follow='3'"
-  - "highest='3'"
-  - "target='recovery_target_time=2026-03-01 12:00:00.000000+00'"
+  - '"timeline": 3,'
+  - '"follow": "3"'
+  - '"highest": 3,'
+  - '"target": "recovery_target_time=2026-03-01 12:00:00.000000+00"'
 - command: write /etc/systemd/system/pgha-restore@.service root:root 644 && systemctl daemon-reload
   stdin_has:
   - ExecStart=/usr/local/sbin/pgha-restore %i

@@ -9,6 +9,6 @@ commands:
 - create /data/pgdata.restored postgres:postgres 700
 - command: write /data/pgdata.restore/plan postgres:postgres 600
   stdin_has: ['"target": "2026-03-01 12:00:00Z"']
-- command: write /usr/local/sbin/pgha-restore root:root 755 if sh -n {}
-  stdin_has: ["data='/data/pgdata.restored'"]
+- command: write /usr/local/sbin/pgha-restore root:root 755 if cluster_restore-DIGEST imports
+  stdin_has: ['"data_dir": "/data/pgdata.restored"']
 - write /etc/systemd/system/pgha-restore@.service root:root 644 && systemctl daemon-reload

@@ -8,6 +8,6 @@ commands:
 - create /data/pgdata.restore postgres:postgres 700
 - command: write /data/pgdata.restore/plan postgres:postgres 600
   stdin_has: ['"target": "undo"']
-- command: write /usr/local/sbin/pgha-restore root:root 755 if sh -n {}
-  stdin_has: ["data='/data/pgdata'\n", "follow='current'"]
+- command: write /usr/local/sbin/pgha-restore root:root 755 if cluster_restore-DIGEST imports
+  stdin_has: ['"data_dir": "/data/pgdata"', '"follow": "current"']
 - write /etc/systemd/system/pgha-restore@.service root:root 644 && systemctl daemon-reload

@@ -1,23 +1,29 @@
 """pgha-restore-test: what makes it pass or fail, and what it leaves behind.
 
-The script runs unchanged, with fake programs that behave as on the repository host.
+The program runs unchanged, with fake programs that behave as on the repository host.
 """
 
 import fcntl
 import hashlib
 import os
-import re
+import signal
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from pgha.agents.restore.repository import older_timeline
+from pgha.operations.pgbackrest.restore_test import copy_settings
 from pgha.operations.util import files
+from pgha.operations.util.wait import within
+from tests.support import agents
 from tests.support.clusters import cluster_with
-from tests.support.rendered import text_of
 
+pytestmark = pytest.mark.slow
 LABEL, STOPPED = "20250105-010000F_20250106-010000D", 1736125210
 SEGMENTS = {f"0000000100000000000000{number:02X}": f"WAL {number}" for number in (9, 10, 11)}
 INFO = (
@@ -34,11 +40,19 @@ BACKUP = (
 PGBACKREST = r"""#!/bin/sh
 case "$*" in
     *info) cat info ;;
+    *--filter*) for word; do case $word in --filter=*) cat "time-${word#*^}" ;; esac; done ;;
     *repo-ls*18-2) cd wal && for file in *; do echo "${file%%????????-*}/$file.zst"; done ;;
-    *restore) [ ! -e refuse ] && mkdir -p work/data/base && echo "$*" >restored ;;
+    *repo-ls*) echo "$*" >listed ;;
+    *restore)
+        [ ! -e refuse ] && mkdir -p work/data/base && echo "$*" >restored || exit 1
+        [ ! -e hang ] || exec sleep 60
+        cp version work/data/PG_VERSION
+        printf '%s\n' "work_mem = '9MB'" 'port = 1' 'Own.name = 2' >work/data/postgresql.conf
+        ;;
     *archive-get*)
         shift $(($# - 2))
         [ ! -e unreachable ] || exit 103
+        [ ! -e kill ] || kill -s "$(cat kill)" $PPID
         file=$(ls wal/"$1"-* 2>/dev/null) || exit 1
         cp "$file" "$2"
         ;;
@@ -75,6 +89,7 @@ while [ "$1" != -f ]; do shift; done
 echo a dump >"$2"
 """
 PSQL = r"""#!/bin/sh
+echo "$PGOPTIONS" >options
 case "$*" in
     *regclass*) echo "$*" >>moved; ! grep -q nothing moved && echo 16400 ;;
     *'-U app -d app -c SELECT'*) echo 1000 ;;
@@ -90,7 +105,7 @@ esac
 class RestoreTest:
     """The script in a folder with a repository and fake programs."""
 
-    def __init__(self, folder: Path, **settings: str) -> None:
+    def __init__(self, folder: Path, **settings: Any) -> None:
         self.folder, self.work = folder, folder / "work"
         self.work.mkdir()
         (folder / "wal").mkdir()
@@ -104,23 +119,18 @@ class RestoreTest:
             "pg_dump": PG_DUMP,
             "pg_amcheck": "#!/bin/sh\n[ ! -e damaged ]\n",
             "pg_controldata": PG_CONTROLDATA,
-            "sleep": "#!/bin/sh\n",
+            "postgres": "#!/bin/sh\nprintf 'work_mem\\tuser\\nport\\tpostmaster\\n'\n",
             "keep-reserve": files.render("pgbackrest/pgha-keep-reserve.j2", cluster=cluster_with()),
-            "script": self._script(**settings),
         }.items():
             (folder / name).write_text(text)
             (folder / name).chmod(0o755)
-
-    def _script(self, query: str = "''", expected: str = "''") -> str:
-        cluster = cluster_with(pgbackrest_restore_test_path="/data/pgha-restore-test")
-        text = files.render(
-            "restore/pgha-restore-test.j2", cluster=cluster, bin=self.folder, config="/etc/x.conf",
-            keep_reserve="./keep-reserve",
-            libraries="pgaudit",
-            wal_mib=1024,
-            query=query, expected=expected,
+        (folder / "version").write_text("18\n")
+        copy = replace(
+            copy_settings(agents.CLUSTER), program=f"{folder}/script", work_dir=str(self.work),
+            pgbackrest=["pgbackrest", "--config=/etc/x.conf", "--stanza=pgha"],
+            keep_reserve="./keep-reserve", libraries="pgaudit", wal_mib=1024,
         )  # fmt: skip
-        return text.replace("/data/pgha-restore-test", str(self.work))
+        agents.install_restore(replace(copy, **settings), str(folder))
 
     def segment(self, name: str) -> Path:
         """Return the path of an archived segment: pgBackRest adds its SHA-1 to the name."""
@@ -169,11 +179,11 @@ def test_the_copy_is_isolated(restore_test: RestoreTest) -> None:
     restore_test.run()
     lines = (restore_test.work / "postgresql.conf").read_text().splitlines()
     assert "listen_addresses = ''" in lines
-    assert "archive_mode = off" in lines
-    assert "max_logical_replication_workers = 0" in lines
-    assert "max_prepared_transactions = 7" in lines
-    assert {"max_connections = 300", "max_locks_per_transaction = 512"} <= {*lines}
-    assert "max_worker_processes = 8" not in lines
+    assert "archive_mode = 'off'" in lines
+    assert "max_logical_replication_workers = '0'" in lines
+    assert "max_prepared_transactions = '7'" in lines
+    assert {"max_connections = '300'", "max_locks_per_transaction = '512'"} <= {*lines}
+    assert [line for line in lines if "max_worker" in line] == ["max_worker_processes = '0'"]
     assert f"unix_socket_directories = '{restore_test.work}'" in lines
     # Settings from ALTER SYSTEM on the primary would override these.
     assert (restore_test.work / "data/postgresql.auto.conf").read_text() == ""
@@ -215,6 +225,52 @@ def test_a_missing_history_is_not_an_error(restore_test: RestoreTest) -> None:
     assert restore_test.call("wal", "00000002.history", "got").returncode == 200
 
 
+@pytest.mark.parametrize(
+    "defect", ["import missing", "1 / 0", "(", "import os; os._exit(1)", "raise SystemExit(2)"]
+)
+def test_no_failure_of_python_is_the_end_of_the_archive(restore_test, defect):
+    (module,) = restore_test.folder.glob("lib/*/agents/restore/fetch.py")
+    module.write_text(defect)
+    assert restore_test.call("wal", "00000002.history", "got").returncode == 200
+
+
+@pytest.mark.parametrize("name", ["INT", "TERM", "HUP", "KILL"])
+def test_no_signal_is_the_end_of_the_archive(restore_test, name):
+    (restore_test.folder / "kill").write_text(name)
+    assert restore_test.call("wal", "00000002.history", "got").returncode == 200
+
+
+def test_a_missing_list_of_segments_is_not_the_end_of_the_archive(restore_test):
+    assert restore_test.call("wal", next(iter(SEGMENTS)), "got").returncode == 200
+
+
+@pytest.mark.parametrize(("version", "is_known"), [("16", False), ("17", True), ("19", True)])
+def test_a_backup_gets_only_the_parameters_of_its_version(restore_test, version, is_known):
+    (restore_test.folder / "version").write_text(version)
+    assert restore_test.run().returncode == 0
+    for file in (restore_test.work / "postgresql.conf", restore_test.folder / "options"):
+        assert ("event_triggers" in file.read_text()) == is_known
+
+
+def test_a_backup_from_before_an_upgrade_uses_its_own_archive(restore_test, monkeypatch):
+    monkeypatch.setenv("PGHA_ARCHIVE", "17-1")
+    restore_test.fails("the repository holds no WAL")
+    assert (restore_test.folder / "listed").read_text().endswith(" archive/pgha/17-1\n")
+
+
+def test_an_upgrade_test_runs_its_program_while_the_copy_is_up(restore_test):
+    program = restore_test.folder / "program"
+    program.write_text('#!/bin/sh\ncat work/data/postmaster.pid; echo "$1"; exit 7\n')
+    program.chmod(0o755)
+    done = restore_test.call("with", str(program))
+    assert (done.returncode, done.stdout.split()) == (7, ["ready", LABEL])
+    assert not (restore_test.work / "data/postmaster.pid").exists()
+
+
+def test_an_unknown_action_prints_the_usage(restore_test):
+    assert "usage:" in restore_test.call("new").stderr.splitlines()[-1]
+
+
 def test_a_failed_restore_fails(restore_test: RestoreTest) -> None:
     restore_test.touch("refuse")
     restore_test.fails()
@@ -249,7 +305,7 @@ def test_the_query_has_to_return_the_expected_answer(tmp_path: Path) -> None:
     for name, expected in (("right", "1000"), ("wrong", "1001")):
         (tmp_path / name).mkdir()
         restore_test = RestoreTest(
-            tmp_path / name, query="'SELECT count(*) FROM t'", expected=expected
+            tmp_path / name, query="SELECT count(*) FROM t WHERE a = '$b'", expected=expected
         )
         if name == "right":
             assert restore_test.run().returncode == 0
@@ -351,26 +407,104 @@ def test_leftovers_of_a_killed_run_are_removed(restore_test: RestoreTest) -> Non
     assert list(restore_test.work.iterdir()) == []
 
 
-@pytest.mark.parametrize("key", ["label", "type"])
+@pytest.mark.parametrize("key", ["size", "stop"])
 def test_another_format_of_the_list_of_backups_is_an_error(restore_test, key):
     info = restore_test.folder / "info"
+    info.write_text(info.read_text().replace(f'"{key}"', '"other"'))
+    restore_test.fails("prints another format")
+
+
+@pytest.mark.parametrize("key", ["label", "type"])
+def test_a_new_key_in_the_list_of_backups_is_no_error(restore_test, key):
+    info = restore_test.folder / "info"
     info.write_text(info.read_text().replace(f'}},"{key}"', f',"new":1}},"{key}"'))
-    assert "prints another format" in restore_test.run().stderr
+    assert restore_test.run().returncode == 0
 
 
 @pytest.mark.parametrize(
     ("old", "new", "timeline"),
     [
-        pytest.param((9, 200), (5, 100), "10", id="a promotion by hand"),
-        pytest.param((9, 100), (5, 200), "", id="a restore"),
-        pytest.param((5, 200), (5, 100), "", id="a lost primary has returned"),
+        pytest.param((9, 200), (5, 100), 10, id="a promotion by hand"),
+        pytest.param((9, 100), (5, 200), None, id="a restore"),
+        pytest.param((5, 200), (5, 100), None, id="a lost primary has returned"),
     ],
 )
 def test_the_archive_shows_that_an_older_timeline_is_in_use(old, new, timeline):
     times = {f"0000000A{old[0]:016}": old[1], f"0000000B{new[0]:016}": new[1]}
-    answers = " ".join(f"""*{name}*) echo '"time":{time}' ;;""" for name, time in times.items())
-    text = text_of("debian", "pgbackrest", "/usr/local/bin/pgha-restore-test")
-    (function,) = re.findall(r"(?ms)^older_timeline\(\).*?^\)", text)
-    script = f"backrest() {{ case $3 in {answers} esac; }}; {function}; older_timeline path"
-    output = subprocess.check_output(["sh", "-ec", script], input="\n".join(times), text=True)
-    assert output.strip() == timeline
+    assert older_timeline([*times], times.get) == timeline
+
+
+def test_the_test_follows_the_timeline_in_use(restore_test):
+    stray = "000000020000000000000009"
+    (restore_test.folder / "wal" / f"{stray}-{'0' * 40}").touch()
+    for name, time in ((stray, 100), (max(SEGMENTS), 200)):
+        listing = f'{{".":{{"type":"path"}},"{name}-0.zst":{{"type":"file","time":{time}}}}}'
+        (restore_test.folder / f"time-{name}-").write_text(listing)
+    assert restore_test.run().returncode == 0
+    assert "recovery_target_timeline = 1\n" in (restore_test.work / "postgresql.conf").read_text()
+
+
+# --- copies for the control machine -------------------------------------------------------------
+
+
+@contextmanager
+def kept(restore_test: RestoreTest, action: str) -> Iterator[Any]:
+    """Start the program as the control machine does. In the end, it must have removed the copy."""
+    words = ["./keep-reserve", "work", "./script", action, TARGET, "31457280", LABEL]
+    with subprocess.Popen(
+        ["sh", "-c", 'exec "$@" 3<&0 2>&1', "sh", *words], cwd=restore_test.folder, text=True,
+        stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=1,
+    ) as process:  # fmt: skip
+        yield process
+        assert process.wait(20) == 1
+    assert list(restore_test.work.iterdir()) == []
+
+
+def test_an_open_copy_runs_until_its_connection_is_closed(restore_test):
+    with kept(restore_test, "open") as process:
+        assert process.stdout.readline() == "the copy is ready\n"
+        assert (restore_test.work / "data/postmaster.pid").exists()
+        process.stdin.close()
+
+
+@pytest.mark.parametrize("action", ["open", "lend"])
+def test_a_closed_connection_ends_pgbackrest_too(restore_test, action):
+    restore_test.touch("hang")
+    with kept(restore_test, action) as process:
+        assert within((restore_test.folder / "restored").exists, 20)
+        process.stdin.close()
+
+
+@pytest.mark.parametrize("action", ["open", "lend"])
+def test_a_failure_ends_the_output_while_the_connection_is_open(restore_test, action):
+    restore_test.touch("refuse")
+    with kept(restore_test, action) as process:
+        assert "no backup leads to the target" in process.stdout.read()
+
+
+@pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGTERM])
+def test_a_signal_removes_the_copy(restore_test, number):
+    pg_ctl = restore_test.folder / "pg_ctl"
+    pg_ctl.write_text(PG_CTL.replace("start)", "start) echo $PPID >pid"))
+    with kept(restore_test, "open") as process:
+        assert process.stdout.readline() == "the copy is ready\n"
+        os.killpg(int((restore_test.folder / "pid").read_text()), number)
+
+
+def test_a_lent_copy_is_stopped_and_has_the_settings_of_sessions(restore_test):
+    with kept(restore_test, "lend") as process:
+        assert process.stdout.readline() == "the copy is ready\n"
+        assert not (restore_test.work / "data/postmaster.pid").exists()
+        lines = (restore_test.work / "sandbox.conf").read_text().splitlines()
+        assert lines[:3] == ["work_mem = '9MB'", "Own.name = 2", "listen_addresses = ''"]
+        assert not [line for line in lines if line.startswith(("fsync", "recovery_", "event_"))]
+        print("progress", file=process.stdin)
+        assert process.stdout.readline().split()[::2] == ["progress", str(len(SEGMENTS))]
+        process.stdin.close()
+
+
+def test_a_silent_connection_loses_its_lent_copy(restore_test):
+    (module,) = restore_test.folder.glob("lib/*/agents/restore/lending.py")
+    module.write_text(module.read_text().replace("SILENT_SECONDS = 90", "SILENT_SECONDS = 2"))
+    with kept(restore_test, "lend"):
+        pass

@@ -1,4 +1,4 @@
-"""The restore script, run against a real PostgreSQL of this machine.
+"""pgha-restore, run against a real PostgreSQL of this machine.
 
 A short script takes the place of pgBackRest and copies files. The tests are skipped without
 PostgreSQL's binaries or without a user postgres to run them as.
@@ -8,16 +8,17 @@ import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from pgha.model.postgres.session import dbname
+from pgha.agents.restore.state import Restore
+from pgha.model.postgres.session import DATABASES, dbname, options_by_version
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.sql import name_of
-from pgha.operations.util import files
-from tests.support import tripwires
+from tests.support import agents, tripwires
 from tests.support.local_postgres import BINARIES, needs_postgres
 
 pytestmark = [pytest.mark.slow, needs_postgres]
@@ -88,18 +89,19 @@ class Sandbox:
             f" -D backups/{label} 2>/dev/null"
         )
 
-    def run(self, step: str, target: Target = LATEST, **changes: Any) -> str:
-        """Return the exit status of a step and its output."""
-        values: dict[str, Any] = {
-            "bin": self.path, "work": self.work, "directory": self.restored,
-            "stanza": "pgha", "port": 5999, "backups": ("one",), "timeline": 1, "follow": 1,
-            "highest": self.newest_timeline, "run": self.home / "run2", "repository": 2,
-            "config": "", "target": target.recovery_setting.replace("'", ""),
-            "shared_buffers": "128MB", "inclusive": target.inclusive,
-        }  # fmt: skip
-        text = files.render("restore/pgha-restore.j2", as_of="", wal_script="", **values | changes)
-        text = text.replace("sleep 5", "sleep 0.1")
-        (self.home / "script").write_text(text)
+    def run(self, step: str, target: Target = LATEST, config: str = "", **changes: Any) -> str:
+        """Return the exit status of a step and its output. Only a clone has a `config`."""
+        data = changes.pop("directory", self.restored)
+        pgbackrest = f"pgbackrest {config and '--config='}{config} --pg1-path={data} --repo=2"
+        settings = Restore(
+            program=f"{self.home}/script", work_dir=str(self.work), data_dir=str(data),
+            run_dir=f"{self.home}/run2", port=5999, stanza="pgha", pgbackrest=pgbackrest.split(),
+            is_clone=bool(config), as_of="", backups=["one"],
+            target=target.recovery_setting.replace("'", ""), inclusive=target.inclusive,
+            timeline=1, follow="1", highest=self.newest_timeline, shared_buffers="128MB",
+            wal_script="", options=options_by_version(), list_databases=DATABASES,
+        )  # fmt: skip
+        agents.install_restore(replace(settings, **changes), self.path)
         return self.sh(f"sh {self.home}/script {step}", check=False)
 
     def remove_restore(self) -> None:
@@ -275,6 +277,24 @@ def test_an_unreadable_archive_is_an_error_and_not_the_end_of_wal(sandbox: Sandb
     assert sandbox.rows() == "1,2,3"
 
 
+def test_a_broken_agent_is_an_error_and_not_the_end_of_wal(sandbox: Sandbox) -> None:
+    """Python exits with 1 here, which PostgreSQL would take for the end of the archive."""
+    assert sandbox.run("recover").startswith("0 ")
+    (module,), before = sandbox.home.glob("lib/*/agents/restore/fetch.py"), sandbox.archived
+    failure = f"if {sandbox.segment_of_row_3!r} in sys.argv: import missing\n"
+    module.write_text(module.read_text() + failure)
+    assert sandbox.sh("./script promote", check=False).startswith("1 ")
+    assert sandbox.archived == before
+    assert sandbox.mark == "reached with one"
+
+
+def test_an_earlier_state_of_the_repository_gets_no_wal_yet(sandbox: Sandbox) -> None:
+    before = sandbox.archived
+    for step in ("recover", "promote"):
+        assert sandbox.run(step, as_of="2026-03-01 12:00:00+00").startswith("0 ")
+    assert sandbox.archived == before
+
+
 def test_continues_after_an_interruption_at_any_step(sandbox: Sandbox) -> None:
     target = sandbox.before_row_3
     sandbox.sh("cp -a backups/two/base data.restored/")  # a backup that was half restored
@@ -327,7 +347,7 @@ def test_follows_a_timeline_without_history_if_the_backup_is_on_it(sandbox: Sand
     sandbox.sh(f"mv archive/{history} kept")
     try:
         sandbox.remove_restore()
-        changes: dict[str, Any] = {"backups": ("three",), "timeline": own, "follow": own}
+        changes: dict[str, Any] = {"backups": ("three",), "timeline": own, "follow": str(own)}
         assert sandbox.run("recover", **changes).startswith("0 ")
         assert sandbox.run("promote", highest=own, **changes).startswith("0 "), sandbox.log
         assert f"selected new timeline ID: {own + 1}" in sandbox.log

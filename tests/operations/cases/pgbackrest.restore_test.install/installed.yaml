@@ -1,0 +1,4 @@
+host: pgbackrest
+facts:
+  FilesAndUnits: {paths: desired}
+noop: already installed
