@@ -94,6 +94,8 @@ case "$*" in
     *regclass*) echo "$*" >>moved; ! grep -q nothing moved && echo 16400 ;;
     *'-U app -d app -c SELECT'*) echo 1000 ;;
     *'-d app -c SELECT'*) echo 'as the superuser' ;;
+    *'FROM pg_database'*) echo app ;;
+    *'-d app -c'*) ;;
     *'-d app'*) cat >>moved ;;
     *pg_last_wal_replay_lsn*) cat reached ;;
     *pg_last_xact_replay_timestamp*) echo 1736125300 ;;
@@ -279,6 +281,11 @@ def test_a_failed_restore_fails(restore_test: RestoreTest) -> None:
 def test_damage_found_by_pg_amcheck_fails(restore_test: RestoreTest) -> None:
     restore_test.touch("damaged")
     restore_test.fails(f"pg_amcheck found damage in {LABEL}")
+
+
+def test_pg_amcheck_waits_for_no_prepared_transaction(restore_test: RestoreTest) -> None:
+    (restore_test.folder / "pg_amcheck").write_text("#!/bin/sh\ngrep 'ROLLBACK PREPARED' moved\n")
+    assert restore_test.run().returncode == 0
 
 
 def test_too_little_free_space_fails_before_the_restore(restore_test: RestoreTest) -> None:

@@ -11,7 +11,7 @@ from typing import Any
 
 from pgha import PROJECT
 from pgha.agents.restore.actions import READY
-from pgha.agents.restore.dump import END_PREPARED
+from pgha.agents.restore.copy import END_PREPARED
 from pgha.facts import MARK, own_output
 from pgha.model.cluster import SOCKET_DIR, Node
 from pgha.model.errors import ClusterError

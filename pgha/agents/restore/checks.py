@@ -1,7 +1,7 @@
 """The restore test's checks of a copy that has recovered to the end of the archive."""
 
 from . import tools
-from .copy import Copy
+from .copy import END_PREPARED, Copy
 from .tools import Failure
 
 
@@ -15,8 +15,9 @@ def require_all_wal(copy: Copy, label: str, newest: str) -> None:
 
 
 def require_no_damage(copy: Copy, label: str) -> None:
-    # In another schema than pg_catalog, a user's function could take the place of one of amcheck.
     for database in copy.sql("-c", copy.list_databases).split():
+        copy.sql("-d", database, stdin=END_PREPARED)
+        # Outside pg_catalog, a user's function could take the place of one of amcheck.
         copy.sql("-d", database, "-c", "DROP EXTENSION IF EXISTS amcheck CASCADE")
     options = ("--all", "--install-missing", "--heapallindexed")
     if not tools.succeeds("pg_amcheck", "-h", copy.work, "-U", "postgres", *options):

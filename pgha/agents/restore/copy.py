@@ -21,6 +21,10 @@ LIMITS = {
     "max_prepared_transactions": "max_prepared_xacts setting",
     "max_locks_per_transaction": "max_locks_per_xact setting",
 }
+# A transaction that was prepared but not committed still holds its locks.
+END_PREPARED = r"""SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts
+WHERE database = current_database() \gexec
+"""
 PARTS = (
     "data", "data.new", "archive", "tablespaces", "*.conf", ".s.PGSQL.*", "dumps/*.new", "fetched",
 )  # fmt: skip

@@ -3,12 +3,8 @@
 from pathlib import Path
 
 from . import tools
-from .copy import Copy
+from .copy import END_PREPARED, Copy
 
-# A transaction that was prepared but not committed still holds its locks.
-END_PREPARED = r"""SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts
-WHERE database = current_database() \gexec
-"""
 MOVE = r"""SELECT format('ALTER TABLE %s SET SCHEMA {schema}', relation::regclass) FROM (
     SELECT {oid}::regclass UNION SELECT relid FROM pg_partition_tree({oid}::regclass)
 ) AS tree (relation) \gexec
