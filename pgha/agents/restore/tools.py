@@ -43,7 +43,8 @@ def run(*words: Word, stdin: str = "", **options: Any) -> str:
     It inherits the lock of a copy, so that no other run begins while it is left over and writes.
     """
     options = {"close_fds": False, "stdin": subprocess.PIPE if stdin else None} | options
-    with subprocess.Popen(words, text=False, **options) as process:
+    process: subprocess.Popen[Any] = subprocess.Popen(words, **options)
+    with process:
         printed, _ = process.communicate(os.fsencode(stdin))
     if status := process.returncode:
         raise ProgramFailure(status if status > 0 else 128 - status)
