@@ -236,6 +236,13 @@ def test_no_failure_of_python_is_the_end_of_the_archive(restore_test, defect):
     assert restore_test.call("wal", "00000002.history", "got").returncode == 200
 
 
+def test_no_failure_of_the_shell_is_the_end_of_the_archive(restore_test):
+    """As if it could not fork, it exits with 2."""
+    script = restore_test.folder / "script"
+    script.write_text(script.read_text().replace("\npython=", "\n: ${NOT_SET?}\npython="))
+    assert restore_test.call("wal", "00000002.history", "got").returncode == 200
+
+
 @pytest.mark.parametrize("name", ["INT", "TERM", "HUP", "KILL"])
 def test_no_signal_is_the_end_of_the_archive(restore_test, name):
     (restore_test.folder / "kill").write_text(name)
@@ -301,7 +308,7 @@ def test_no_backup_fails(restore_test: RestoreTest) -> None:
 
 def test_an_unreadable_repository_is_not_called_empty(restore_test: RestoreTest) -> None:
     error = r"[FileOpenError] unable to load 'backup.info':\nPermission denied\nHINT: stanza-create"
-    state = f'"repo":[{{"key":1,"status":{{"code":99,"message":"{error}"}}}}]'
+    state = f'"repo":[{{"key":1,"status":{{"code":99,"message":"{error}\x01"}}}}]'
     (restore_test.folder / "info").write_text(f'[{{"backup":[],{state},"status":{{"code":99}}}}]')
     restore_test.fails(
         "could not read the repository: [FileOpenError] unable to load 'backup.info': Permission"

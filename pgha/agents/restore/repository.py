@@ -22,7 +22,8 @@ class Repository:
         """Read the catalog. The archive is the newest one, unless an ID such as 17-1 is given."""
         # Its messages must not be mixed with its output.
         pgbackrest = [*pgbackrest, "--log-level-console=off", "--log-level-stderr=error"]
-        (self._info,) = json.loads(tools.output(*pgbackrest, "--output=json", "info"))
+        # An error message can quote bytes that pgBackRest could not decrypt.
+        (self._info,) = json.loads(tools.output(*pgbackrest, "--output=json", "info"), strict=False)
         # For a repository that it cannot read, pgBackRest lists no backup and reports success.
         for status in (each["status"] for each in self._info.get("repo", ())):
             if status["code"] == OTHER_ERROR:
