@@ -11,7 +11,7 @@ import pytest
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import run
-from tests.e2e.support.installing import adapt, build_wheel, install
+from tests.e2e.support.installing import adapt, install
 from tests.testbed.hosts import known_hosts
 
 pytestmark = pytest.mark.long
@@ -32,10 +32,13 @@ local.include(path.join("tasks", "database.py"))
     "operations/system.py": """\
 from pyinfra import host
 from pyinfra.operations import files
+from facts.host import count_secrets
 from operations import GREETING
 def greet():
-    files.line(name="Greet", path="/tmp/greeting", line=f"{GREETING} {len(host.data.secrets)}")
+    files.line(name="Greet", path="/tmp/greeting", line=f"{GREETING} {count_secrets(host)}")
 """,
+    "facts/__init__.py": "",
+    "facts/host.py": "def count_secrets(host):\n    return len(host.data.secrets)\n",
     "group_data/staging.py": "cluster_name = 'staging'\n",
     "group_data/production.py": "cluster_name = 'production'\n",
     "fail.py": """\
@@ -83,7 +86,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PATH", os.environ["PATH"])  # `install` changes it
         patch.setenv("XDG_STATE_HOME", str(home / "state"))
-        install(build_wheel(home / "dist"), home / "wheel")
+        install(f"git+file://{bed.ROOT}", home / "git")  # test_project.py installs a wheel
         states.enter_bare(is_hardened=False, PGHA_NODES="3", PGHA_SHARED="1")
         run("pgha new infra && git init infra", home)
         adapt(folder, known_hosts(bed.NAME))
