@@ -156,6 +156,9 @@ pgbackrest_process_max = None
 # Additional repositories get all WAL, and backups of their own. The next deploy takes the first
 # one. See "Add a repository" in docs/backups.md.
 pgbackrest_repositories = []
+# You accept that an intruder on a database host can destroy the backups in these repositories.
+# Example: ["main"]. A directory is then not sealed, and the keys of a bucket are not tested.
+pgbackrest_unprotected = []
 # These hosts of other clusters can read the backups. See "Clone a cluster" in docs/clone.md.
 clone_readers = []
 clone_source = None                         # `pgha clone` reads the backups of this repository.

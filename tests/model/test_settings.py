@@ -127,6 +127,11 @@ INVALID: dict[str, tuple[dict[str, Any], str, str]] = {
         "two repositories have the name main",
         "is always main",
     ),
+    "unknown_unprotected_repository": (
+        {"pgbackrest_repositories": [OFFSITE], "pgbackrest_unprotected": ["main", "ofsite"]},
+        "pgbackrest_unprotected has ofsite, which is not the name of a repository",
+        "Use only these names: main, offsite.",
+    ),
     "repository_inside_the_main_one": (
         {
             "pgbackrest_repositories": [

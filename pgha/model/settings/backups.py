@@ -29,6 +29,7 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
     repositories: tuple[AnyRepository, ...] = Field(
         description='a list as in "Add a repository" in docs/backups.md, or []'
     )
+    unprotected: tuple[str, ...] = Field(description='names of repositories, such as ["main"]')
     process_max: int | None = Field(ge=1, le=999, description="1 to 999 processes, or None")
     check_schedule: Calendar
     verify_schedule: OptionalCalendar
@@ -81,6 +82,16 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
                 f"Use unique names. The one in pgbackrest_repository_path is always {MAIN}.",
             )
         return value
+
+    @model_validator(mode="after")
+    def unprotected_repositories_exist(self) -> Self:
+        names = [MAIN, *(repository.name for repository in self.repositories)]
+        if unknown := [name for name in self.unprotected if name not in names]:
+            raise ClusterError(
+                f"pgbackrest_unprotected has {unknown[0]}, which is not the name of a repository",
+                f"Use only these names: {', '.join(names)}.",
+            )
+        return self
 
     @model_validator(mode="after")
     def directories_are_separate(self) -> Self:
