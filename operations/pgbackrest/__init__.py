@@ -13,6 +13,7 @@ from pgha.operations.pgbackrest import (
     place,
     repositories,
     restore_test,
+    seals,
     site,
 )
 from pgha.operations.util import selinux
@@ -30,6 +31,7 @@ def configure(node: Node, secrets: Secrets) -> None:
         hosts.configure_repository_host(node=node, secrets=secrets)
         directories = repositories.local_directories(node.cluster)
         selinux.label(node.platform, dict.fromkeys(directories, selinux.DATABASE))
+        seals.configure(node=node)
     else:
         former.retire(node=node)
     if node.is_postgres:

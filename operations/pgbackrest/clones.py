@@ -8,6 +8,7 @@ a backup, whatever it makes pgBackRest do.
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from pgha.agents.seals.views import REQUESTS
 from pgha.model.cluster import Cluster, Node
 from pgha.model.hosts import Host
 from pgha.model.secrets import Secrets
@@ -85,8 +86,9 @@ def _reader_files(cluster: Cluster, secrets: Secrets) -> list[File | Directory]:
         data_dir="",
     )
     script = files.render(
-        "pgbackrest/pgha-ssh-filter.j2", stanza=cluster.stanza, reader_config=READER_CONFIG
-    )
+        "pgbackrest/pgha-ssh-filter.j2", stanza=cluster.stanza, reader_config=READER_CONFIG,
+        views=cluster.pgbackrest.view_folders, requests=REQUESTS,
+    )  # fmt: skip
     keys = "".join(
         f'restrict,command="{READER_SCRIPT} reader",from="{reader.address}"'
         f" {reader.key} {reader.name}\n"
@@ -96,6 +98,7 @@ def _reader_files(cluster: Cluster, secrets: Secrets) -> list[File | Directory]:
     return [
         Directory(HOME, "root", "postgres", "750"),
         Directory(f"{HOME}/.ssh", "root", "postgres", "750"),
+        Directory(str(REQUESTS), USER, "postgres", "700"),
         File(READER_CONFIG, config, "root", "postgres", "640"),
         File(READER_SCRIPT, script, mode="755", check="sh -n {}"),
         File(f"{HOME}/.ssh/authorized_keys", keys, "root", "postgres", "640"),

@@ -13,6 +13,7 @@ from pgha.agents import fork
 from pgha.agents.common import origin
 from pgha.agents.early_failover.settings import TIMELINES
 from pgha.agents.early_failover.status import VOTED
+from pgha.agents.seals.status import STATUS as SEALS_STATUS
 from pgha.facts.files import ComponentState
 from pgha.facts.pgbackrest import PgbackrestInfo, Repository
 from pgha.model import sites
@@ -29,7 +30,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.secrets import Secrets
 from pgha.model.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 from pgha.operations import Commands, operation, run
-from pgha.operations.pgbackrest import claim, repositories, site, turns
+from pgha.operations.pgbackrest import claim, repositories, seals, site, turns
 from pgha.operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS, private
 from pgha.operations.util import failures, files, programs, services, units
 from pgha.operations.util.errors import refuse_or_skip
@@ -129,7 +130,9 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
     timers = repositories.backup_timers(cluster)
     keys = key_files(cluster, secrets)
     backup_units = repositories.backup_units(cluster)
-    backup = _render("pgbackrest/pgha-backup.j2", node, keep_reserve=KEEP_RESERVE)
+    backup = _render(
+        "pgbackrest/pgha-backup.j2", node, keep_reserve=KEEP_RESERVE, seals_status=SEALS_STATUS
+    )
     config = repository_config(node, secrets)
     desired: list[File | Directory] = [
         *(_directory(path) for path in repositories.local_directories(cluster)),
@@ -240,6 +243,8 @@ def create_stanza(node: Node) -> Commands:
             run.report(f"\nERROR: {error}")
             run.exit_with(1)
             failures.postponed().append(error)
+    if cluster.pgbackrest.sealed:
+        yield StringCommand(seals.RUN)
 
 
 def _skip_unreadable(cluster: Cluster, info: Repository, hint: str) -> None:

@@ -207,8 +207,9 @@ def _files(
     + ports: where the peers' sshd listens, by address
     """
     script = files.render(
-        "pgbackrest/pgha-ssh-filter.j2", stanza=node.cluster.stanza, reader_config=""
-    )
+        "pgbackrest/pgha-ssh-filter.j2", stanza=node.cluster.stanza, reader_config="",
+        views=node.cluster.pgbackrest.view_folders,
+    )  # fmt: skip
     config = files.render("pgbackrest/ssh.conf.j2", ports=ports, known_hosts="~/.ssh/known_hosts")
     return [
         File(SSH_FILTER, script, mode="755"),

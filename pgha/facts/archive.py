@@ -46,10 +46,20 @@ class SwitchedWal(Fact[str | None]):
 IO_TIMEOUT = "--io-timeout=5"
 
 
-def pgbackrest(repository: int = 1, config: str = "", as_of: str = "") -> str:
-    """Return a pgBackRest command line for one repository, to be followed by the stanza's name."""
+def past_option(repository: int, as_of: str, view: str) -> str:
+    """Return the option that reads the view of a directory, or a bucket as of a time; or ""."""
+    if view:
+        return f"--repo{repository}-path={view}"
+    return f"--repo-target-time={as_of}" if as_of else ""
+
+
+def pgbackrest(repository: int = 1, config: str = "", past: str = "") -> str:
+    """Return a pgBackRest command line for one repository, to be followed by the stanza's name.
+
+    + past: from `past_option`
+    """
     option = f"--config={shlex.quote(config)} " if config else ""
-    option += f"--repo-target-time={shlex.quote(as_of)} " if as_of else ""
+    option += f"{shlex.quote(past)} " if past else ""
     options = f"{option}--repo={repository} {IO_TIMEOUT} --log-level-console=off"
     return f"runuser -u postgres -- pgbackrest {options} --stanza"
 

@@ -42,18 +42,18 @@ class RestorableBackups(PgbackrestFact[Restorable | None]):
     + repository: the number that pgBackRest's options have for it
     + config: a configuration file instead of pgBackRest's default one
     + database: the number of an earlier database; 0 for the present one
-    + as_of: read a bucket with versions as it was at this time
+    + past: the option that reads the repository as it was at an earlier time
     """
 
     database = 0
 
     @override
     def command(
-        self, stanza: str, repository: int = 1, config: str = "", database: int = 0, as_of: str = ""
+        self, stanza: str, repository: int = 1, config: str = "", database: int = 0, past: str = ""
     ) -> StringCommand:
         self.database = database
         return StringCommand(
-            f"{_backrest(stanza, repository, config, as_of)} date +%s;"
+            f"{_backrest(stanza, repository, config, past)} date +%s;"
             f" {{ backrest --output=json info || echo null; }} | {AS_TEXT}"
         )
 
@@ -99,10 +99,10 @@ class BackupTablespaces(PgbackrestFact[dict[str, list[str]] | None]):
 
     @override
     def command(
-        self, stanza: str, labels: list[str], repository: int = 1, config: str = "", as_of: str = ""
+        self, stanza: str, labels: list[str], repository: int = 1, config: str = "", past: str = ""
     ) -> StringCommand:
         return StringCommand(
-            f"{_backrest(stanza, repository, config, as_of)} for label in {shlex.join(labels)}; do"
+            f"{_backrest(stanza, repository, config, past)} for label in {shlex.join(labels)}; do"
             ' backrest --output=json --set="$label" info || echo null; echo; done'
         )
 
@@ -129,14 +129,14 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
     @override
     def command(
         self, stanza: str, histories: bool = True, repository: int = 1, config: str = "",
-        database: int = 0, as_of: str = "",
+        database: int = 0, past: str = "",
     ) -> StringCommand:  # fmt: skip
         archive = shlex.quote(f"archive/{stanza}")
         read = f' backrest repo-get "$path/$name" | {AS_TEXT};' if histories else ""
         # There is one archive per major version or system identifier, such as 17-1 and 18-2. The
         # last one is in use.
         return StringCommand(
-            f"{_backrest(stanza, repository, config, as_of)}"
+            f"{_backrest(stanza, repository, config, past)}"
             f" if ids=$(backrest repo-ls {archive}) &&"
             f" id=$(echo \"$ids\" | grep -E '^[0-9]+-{database or '[0-9]+'}$'"
             " | sort -t- -k2n | tail -n1) &&"
@@ -183,7 +183,7 @@ class StanzaIsDamaged(PgbackrestFact[bool | None]):
         return any({*line.split()} <= {FILE_MISSING, NOT_DECRYPTED} for line in output if line)
 
 
-def _backrest(stanza: str, repository: int, config: str, as_of: str) -> str:
+def _backrest(stanza: str, repository: int, config: str, past: str) -> str:
     """Return a shell function that runs pgBackRest without printing its errors."""
-    call = f"{pgbackrest(repository, config, as_of)} {shlex.quote(stanza)}"
+    call = f"{pgbackrest(repository, config, past)} {shlex.quote(stanza)}"
     return f'cd / && backrest() {{ {call} "$@" 2>/dev/null; }};'

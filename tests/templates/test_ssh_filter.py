@@ -17,10 +17,14 @@ REPOSITORY = (
     f"pgbackrest --lock=shop-2-backup-1.lock {COMMON} --pg1-port=5432"
     " --pg1-socket-path=/run/postgresql --remote-type=pg --stanza=shop-2"
 )
+VIEWS = "/data/repo/sealed/as-of"
 
 
 def rendered() -> str:
-    return files.render("pgbackrest/pgha-ssh-filter.j2", stanza="shop-2", reader_config="/r.conf")
+    return files.render(
+        "pgbackrest/pgha-ssh-filter.j2", stanza="shop-2", reader_config="/r.conf",
+        views={1: VIEWS}, requests="/requests",
+    )  # fmt: skip
 
 
 @pytest.fixture
@@ -52,6 +56,7 @@ def request(script: Path, role: str, command: str | None) -> tuple[int, str]:
           ("archive-get", "archive-push", "check", "info", "repo-ls", "restore")),
         *(("repository", f"{REPOSITORY} {name}:remote") for name in
           ("backup", "check", "stanza-create", "stanza-upgrade", "stanza-delete")),
+        ("database", f"{DATABASE} --repo1-path={VIEWS}/1800000000 restore:remote"),
         ("database", f"/usr/bin/{DATABASE} --archive-async archive-push:remote"),
         ("database", f"{DATABASE} --buffer-size=1MiB --io-timeout=2m restore:remote"),
         ("database", f"{DATABASE} --no-log-timestamp --no-sck-keep-alive check:remote"),
@@ -129,3 +134,18 @@ def test_environment_variables_do_not_reach_pgbackrest(tmp_path: Path) -> None:
         ["/bin/sh", str(path), "database"], env=environment, capture_output=True, text=True
     )
     assert set(done.stdout.splitlines()) == {"HOME=/home/x", "PATH=/usr/bin:/bin"}
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        *(f"{DATABASE} {option} restore:remote" for option in (
+            f"--repo1-path={VIEWS}", f"--repo1-path={VIEWS}/1800000000/../..",
+            f"--repo2-path={VIEWS}/1800000000", f"--repo1-path=/tmp{VIEWS}/1800000000",
+        )),
+        "as-of 2 1800000000", "as-of 1 ../1800000", "as-of 1 1800000000 1",
+        "as-of 1 1800000000\nid",
+    ],
+)  # fmt: skip
+def test_only_the_views_of_sealed_repositories_can_be_named(script: Path, command: str) -> None:
+    assert request(script, "reader", command) == (1, "")

@@ -3,6 +3,8 @@
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from pgha.agents.seals import SETTINGS as SEALS_SETTINGS
+from pgha.agents.seals.store import NAME as SEALS
 from pgha.facts.as_owner import AS_OWNER
 from pgha.facts.bucket import Claim
 from pgha.model.cluster import Cluster, Node
@@ -10,7 +12,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.settings.repositories import Posix
 from pgha.model.tasks import option
 from pgha.operations import Commands, operation, run
-from pgha.operations.pgbackrest import claim, hosts, place, repositories
+from pgha.operations.pgbackrest import claim, hosts, place, repositories, seals
 from pgha.operations.procedures.leaving import traces
 from pgha.operations.procedures.leaving.services import remove_command, rmdir_command
 from pgha.operations.procedures.restore.plan import stamp
@@ -20,6 +22,11 @@ MOVE = (
     'cd "$3" && for kind in archive backup; do [ -e "$kind/$1" ] || continue;'
     ' mkdir -p -m 750 "$2" "$2/$kind" && mv "$kind/$1" "$2/$kind/" || exit 1;'
     ' rmdir "$kind" 2>/dev/null; done; true'
+)
+# Runs as root, with a repository as its argument. Neither find nor rm follows a link below it.
+DELETE_SEALS = (
+    'cd "$0" && [ "$(stat -c %U .)" = postgres ] &&'
+    f" find . -maxdepth 1 -name {SEALS} -user root -exec rm -rf {{}} +"
 )
 
 
@@ -40,6 +47,8 @@ def set_aside(node: Node) -> Commands:
     A new cluster of the same name has another database, whose WAL the old stanza would refuse.
     """
     cluster, name = node.cluster, f"destroyed-{stamp()}"
+    if traces.matching([SEALS_SETTINGS]):
+        yield StringCommand(seals.STOP)
     for directory in repositories.local_directories(cluster):
         if traces.matching(_patterns(cluster, directory)):
             words = (MOVE, "sh", cluster.stanza, name, f"{directory}/")
@@ -69,6 +78,8 @@ def delete(node: Node) -> Commands:
     elif others and state.is_executing:
         names = ", ".join(others.values())
         run.report(f"{node.name} no longer has the keys of {names}: delete any backups there.")
+    for path in traces.matching([f"{directory}/{SEALS}" for directory in directories]):
+        yield StringCommand("sh -c", QuoteString(DELETE_SEALS), path.removesuffix(SEALS))
     places = [each for path in directories for each in (path, f"{path}/destroyed-*Z")]
     stanzas = traces.matching([path for place in places for path in _patterns(cluster, place)])
     # One of these is empty if its backups were moved back.

@@ -18,7 +18,7 @@ from pgha.operations.migrations import old_programs
 from pgha.operations.monitoring import server as prometheus
 from pgha.operations.packages import apt
 from pgha.operations.patroni import early_failover, failover_slots, site
-from pgha.operations.pgbackrest import claim, clones, hosts, repositories, turns
+from pgha.operations.pgbackrest import claim, clones, hosts, repositories, seals, turns
 from pgha.operations.pgbackrest.repositories import UNITS
 from pgha.operations.util.errors import readable
 from pgha.operations.util.programs import LIBRARY
@@ -69,10 +69,11 @@ def of(node: Node) -> dict[str, Traces]:
         "pgbackrest": Traces(
             (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*",
              turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE, repositories.REPEAT_UNIT_FILE,
-             hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf"),
+             hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf", seals.TIMER_FILE, seals.SERVICE_FILE),
             (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, repositories.MARKS, clones.HOME,
              *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
-             f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer"),
+             f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer",
+             *seals.PATHS),
         ),
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,

@@ -22,7 +22,7 @@ def follow_plan(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     what is already done.
     """
     _recover(node, plan)
-    _prepare_bucket(node, secrets, plan)
+    _prepare_repository(node, secrets, plan)
     _replace_database(node, secrets, plan)
     _recreate_replicas(node, secrets, plan)
     _finish(node, secrets, plan)
@@ -54,7 +54,7 @@ def _recover(node: Node, plan: RestorePlan) -> None:
         recover.recover_to_target(node=node, plan=plan)
 
 
-def _prepare_bucket(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
+def _prepare_repository(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     """Make sure that the restored database can archive, before any member stops."""
     if plan.origin or not place.is_here(node, plan.host):
         return

@@ -13,6 +13,7 @@ from typing import Any
 
 from pyinfra import host
 
+from pgha.facts.archive import past_option
 from pgha.facts.restore import RestoreProgress, RestoreState
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
@@ -40,6 +41,7 @@ class RestorePlan:
     + is_other_database: the running cluster has another database system identifier
     + stray: the newest timeline in the archive, if the cluster has not written it
     + as_of: the repository is read as it was at this time, or ""
+    + view: the folder that has this state, if the repository is a directory
     + is_chosen: the user has named the timeline
     + abandoned: the cluster's timeline so far, if the archive keeps commits that the restore drops
     """
@@ -58,6 +60,11 @@ class RestorePlan:
     stray: int = 0
     is_chosen: bool = False
     abandoned: int = 0
+    view: str = ""
+
+    @property
+    def past(self) -> str:
+        return past_option(self.repository, self.as_of, self.view)
 
     @property
     def is_undo(self) -> bool:

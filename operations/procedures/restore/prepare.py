@@ -151,6 +151,7 @@ def new_plan(
         origin=source.stanza if source.config else "",
         is_other_database=is_other,
         as_of=source.as_of,
+        view=source.view,
         stray=max(archive.strays, default=0),
         is_chosen=bool(archive.chosen),
     )
@@ -215,7 +216,7 @@ def _check_main_repository(cluster: Cluster, source: BackupSource, is_other: boo
     + is_other: the restore replaces the empty cluster on new hosts, which has no stanza
     """
     creates_stanza = (is_other or source.as_of) and not source.config
-    notes = [f"the bucket is read as it was at {source.as_of}"] if source.as_of else []
+    notes = [f"the repository is read as it was at {source.as_of}"] if source.as_of else []
     if (other := claim.of_other(cluster)) and other.hosts:
         notes.append(f"this cluster takes over the backups from {other.hosts}")
     if source.as_of and not source.config:

@@ -179,7 +179,7 @@ def script_files(
     pgbackrest = [
         "pgbackrest", *([f"--config={SOURCE_CONFIG}"] if plan.origin else []), f"--stanza={stanza}",
         f"--pg1-path={plan.source}", f"--repo={plan.repository}",
-        *([f"--repo-target-time={plan.as_of}"] if plan.as_of else []),
+        *([plan.past] if plan.past else []),
     ]  # fmt: skip
     settings = Restore(
         program=SCRIPT, work_dir=work_dir(cluster), data_dir=plan.source,

@@ -1,16 +1,18 @@
 """The repository to restore from: one of this cluster, or that of a cluster to clone."""
 
+import shlex
 import time
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, TypeVar
 
 from pyinfra.api import FactBase
 
 from pgha.agents.common import wal
-from pgha.facts.archive import ArchivedSegment
+from pgha.facts.archive import ArchivedSegment, past_option
 from pgha.facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
+from pgha.facts.seals import ReaderLogin, SealedView
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.procedures import times
@@ -24,7 +26,7 @@ from pgha.model.systems.versions import Feature
 from pgha.model.tasks import option
 from pgha.operations import postgresql, run, ssh_trust
 from pgha.operations.pgbackrest import claim, inspection, place, repositories
-from pgha.operations.pgbackrest.clones import SOURCE_CONFIG, reading_host
+from pgha.operations.pgbackrest.clones import SOURCE_CONFIG, USER, reading_host
 from pgha.operations.util.reading import read
 from pgha.operations.util.screen import step
 from pgha.operations.util.wait import within
@@ -47,6 +49,7 @@ class BackupSource:
     + config: pgBackRest's configuration for the repository of a cluster that is cloned, or ""
     + as_of: the time whose versions of the files are read, or "" for the present ones
     + timeline: the one that the user has chosen
+    + view: the folder that has the files of `as_of`, if the repository is a directory
     """
 
     name: str
@@ -56,24 +59,30 @@ class BackupSource:
     config: str = ""
     as_of: str = ""
     timeline: int | None = None
+    view: str = ""
+
+    @property
+    def past(self) -> str:
+        return past_option(self.number, self.as_of, self.view)
 
     @property
     def variables(self) -> list[str]:
         """Return the environment with which pgha-restore-test reads this repository."""
-        as_of = [f"PGBACKREST_REPO_TARGET_TIME={self.as_of}"] if self.as_of else []
-        return as_of if self.number == 1 else [f"PGBACKREST_REPO={self.number}", *as_of]
+        name, _, value = self.past.removeprefix("--").partition("=")
+        past = [f"PGBACKREST_{name.upper().replace('-', '_')}={value}"] if self.past else []
+        return past if self.number == 1 else [f"PGBACKREST_REPO={self.number}", *past]
 
     @property
     def command(self) -> str:
         """Return pgBackRest's command line for this repository, for use in a hint."""
         config = f"--config={self.config} " if self.config else ""
-        config += f"--repo-target-time='{self.as_of}' " if self.as_of else ""
+        config += f"{shlex.quote(self.past)} " if self.past else ""
         return f"sudo -u postgres pgbackrest {config}--stanza={self.stanza} --repo={self.number}"
 
     def read(self, fact: type[FactBase[T]], **arguments: Any) -> T:
         return read(
             fact, self.host, stanza=self.stanza, repository=self.number, config=self.config,
-            as_of=self.as_of, **arguments,
+            past=self.past, **arguments,
         )  # fmt: skip
 
 
@@ -89,10 +98,12 @@ def own_repository(
     """Return a repository of this cluster; raises ClusterError if there is none of that name."""
     number = repositories.find_number(cluster, name or MAIN)
     repository = repositories.by_number(cluster)[number]
-    return BackupSource(
+    source = BackupSource(
         f"repository {repository.name}", place.name(cluster), cluster.stanza, number,
-        as_of=target_time(repository, as_of), timeline=timeline,
+        as_of=target_time(as_of), timeline=timeline,
     )  # fmt: skip
+    is_sealed = number in cluster.pgbackrest.sealed
+    return _with_view(source) if is_sealed else _unsealed(repository, source)
 
 
 def _fixed_as_of() -> str | None:
@@ -104,15 +115,36 @@ def _fixed_as_of() -> str | None:
     return text
 
 
-def target_time(store: Store | None, as_of: str | None) -> str:
+def _unsealed(store: Store, source: BackupSource) -> BackupSource:
+    """Return a source that is not sealed; raises ClusterError if it cannot be read as requested."""
+    if source.as_of and not isinstance(store, Bucket):
+        raise ClusterError(
+            f"cannot use {option('as_of')}: {source.name} keeps no earlier state",
+            "Only sealed directories and buckets do. Select one, or leave this option out.",
+        )
+    return source
+
+
+def _with_view(source: BackupSource, reader: str = "") -> BackupSource:
+    """Have root on the repository host provide the files of the source's time, if it has one."""
+    if not source.as_of:
+        return source
+    at = int(times.parse(source.as_of).at)
+    with step(f"read the seals as of {source.as_of}"):
+        view = read(SealedView, source.host, True, repository=source.number, at=at, reader=reader)
+    if not view.startswith("/"):
+        raise ClusterError(
+            f"could not read {source.name} as of {source.as_of}: {view.removeprefix('failed: ')}",
+            'See "Sealed backups" in docs/backups.md.',
+            hosts=[source.host],
+        )
+    return replace(source, view=view)
+
+
+def target_time(as_of: str | None) -> str:
     """Return the user's time as pgBackRest's repo-target-time, or "" without one."""
     if not as_of:
         return ""
-    if not isinstance(store, Bucket):
-        raise ClusterError(
-            f"cannot use {option('as_of')}: this repository is not a bucket",
-            "Only buckets keep versions of their files. Select one, or leave this option out.",
-        )
     moment = times.parse(as_of).at
     if moment > time.time():
         raise ClusterError(f"{as_of} is in the future", "Use a time before the files were deleted.")
@@ -125,20 +157,23 @@ def clone_source(node: Node) -> BackupSource:
     if source is None:
         raise ClusterError("clone_source is not set", 'See "Clone a cluster" in docs/clone.md.')
     claim.refuse_other(node.cluster)
-    store = source.store if isinstance(source, DirectSource) else None
     repository = BackupSource(
         source.label, member.name, source.stanza, source.repository, SOURCE_CONFIG,
-        target_time(store, _fixed_as_of()), run.options().timeline,
+        target_time(_fixed_as_of()), run.options().timeline,
     )  # fmt: skip
-    content = repository.read(RestorableBackups)
-    if not (content and content["backups"]):
-        if store:
+    if isinstance(source, DirectSource):
+        if not _has_backups(_unsealed(source.store, repository)):
             raise ClusterError(
                 f"{member.name} could not read backups of {repository.name}",
                 f"Deploy this cluster with clone_source. `{repository.command} info` there shows"
                 " the reason.",
                 hosts=[member.name],
             )
+        return repository
+    reader = f"{USER}@{source.address}"
+    if repository.as_of and read(ReaderLogin, member.name, True, reader=reader):
+        return _with_view(repository, reader)
+    if repository.as_of or not _has_backups(repository):
         keys = ssh_trust.read_keys_of(member.name, node.platform)
         key = (keys and keys["public_key"]) or "<deploy this cluster first to create the key>"
         raise ClusterError(
@@ -148,6 +183,11 @@ def clone_source(node: Node) -> BackupSource:
             f' "key": "{key}"}}]',
         )
     return repository
+
+
+def _has_backups(source: BackupSource) -> bool:
+    content = source.read(RestorableBackups)
+    return bool(content and content["backups"])
 
 
 def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, Archive]:
@@ -170,13 +210,13 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
         raise ClusterError(
             f"pgBackRest on {source.host} could not read the repository",
             f"Run `{source.command} info` there to see why."
-            + (VERSIONS_HINT if source.as_of else ""),
+            + (VERSIONS_HINT if source.as_of and not source.view else ""),
             hosts=[source.host],
         )
     if source.as_of and not backups["backups"]:
         raise ClusterError(
             f"{source.name} has no backups as of {source.as_of}",
-            "Use a time before they were deleted. The bucket must have kept versions since then.",
+            "Use a time before they were deleted. It must have been protected since then.",
         )
     if len(archive.timelines) > 1 and not (source.config or source.as_of):
         archive = archive.of_primary(postgresql.timeline(run.cluster()).get(backups["system"]))

@@ -7,7 +7,7 @@ the directories of deleted files.
 import shlex
 
 from pyinfra import host
-from pyinfra.api import StringCommand
+from pyinfra.api import QuoteString, StringCommand
 
 from pgha.facts.archive import pgbackrest
 from pgha.facts.restorable import StanzaIsDamaged
@@ -23,12 +23,28 @@ from pgha.operations.util.reading import read
 
 
 def repair(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
-    if read(StanzaIsDamaged, stanza=node.cluster.stanza, repository=plan.repository):
+    if not read(StanzaIsDamaged, stanza=node.cluster.stanza, repository=plan.repository):
+        return
+    if plan.view:
+        copy_info(node=node, plan=plan)
+    else:
         fact, arguments = packages.request(node)
         missing = [] if "rclone" in read(fact, **arguments) else ["rclone"]
         footprint.note(node=node, names=packages.needed(node), missing=missing)
         packages.install(node=node, names=["rclone"])
         put_back_info(node=node, secrets=secrets, plan=plan)
+
+
+@operation("Copy archive.info and backup.info from the seals")
+def copy_info(node: Node, plan: RestorePlan) -> Commands:
+    """Copy their earlier versions into a directory. The next backup unlists deleted backups."""
+    stanza, directory = node.cluster.stanza, node.cluster.pgbackrest.sealed[plan.repository].path
+    script = (
+        f"for file in archive/{stanza}/archive.info backup/{stanza}/backup.info; do"
+        f' for copy in "" .copy; do install -D -m 640 {plan.view}/$file {directory}/$file$copy'
+        " || exit 1; done; done"
+    )
+    yield StringCommand("cd / && runuser -u postgres -- sh -c", QuoteString(script))
 
 
 @operation("Put back archive.info and backup.info")
@@ -41,7 +57,7 @@ def put_back_info(node: Node, secrets: Secrets, plan: RestorePlan) -> Commands:
         return
     yield from files.write([rclone.config(bucket, secrets, name)])
     # The files stay encrypted. With a pipe, a failed read would write an empty one.
-    get = f"{pgbackrest(plan.repository, as_of=plan.as_of)} {stanza} --raw repo-get"
+    get = f"{pgbackrest(plan.repository, past=plan.past)} {stanza} --raw repo-get"
     put = f"{rclone.command(bucket)} rcat {shlex.quote(rclone.path(bucket))}"
     yield StringCommand(
         f"cd / && copy=$(mktemp) && trap 'rm -f \"$copy\" {rclone.CONFIG}' EXIT &&"

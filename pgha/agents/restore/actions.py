@@ -12,7 +12,7 @@ lend ...       like open, but leave the copy stopped; `pgha psql --at` and `pgha
 clean          remove the copy
 
 For a backup from before a major upgrade, PGHA_BIN and PGHA_ARCHIVE name its programs and its
-archive. PGBACKREST_REPO selects the repository, and PGBACKREST_REPO_TARGET_TIME an earlier state.
+archive. PGBACKREST_REPO selects the repository, and other variables an earlier state of it.
 """
 
 import os

@@ -6,6 +6,7 @@ from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, Discriminator, Field, Tag, field_validator, model_validator
 
+from pgha.agents.seals import store as seals
 from pgha.model.errors import ClusterError
 from pgha.model.settings.repositories import MAIN, TYPES, AnyRepository, Posix, Repository
 from pgha.model.settings.schedules import Calendar, OptionalCalendar
@@ -59,6 +60,20 @@ class Pgbackrest(Component, prefix="pgbackrest_", group="pgbackrest"):
             verify_schedule=self.verify_schedule,
         )
         return (main, *self.repositories)
+
+    @property
+    def sealed(self) -> dict[int, Posix]:
+        """Return the repositories whose files root seals, by number."""
+        return {
+            number: each
+            for number, each in enumerate(self.all_repositories, 1)
+            if isinstance(each, Posix) and each.name not in self.unprotected
+        }
+
+    @property
+    def view_folders(self) -> dict[int, str]:
+        """Return where each sealed repository has its earlier states."""
+        return {n: f"{each.path}/{seals.NAME}/{seals.VIEWS}" for n, each in self.sealed.items()}
 
     @property
     def location(self) -> str:

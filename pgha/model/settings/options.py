@@ -116,7 +116,7 @@ class Options(Component, prefix=""):
     )
     as_of: str | None = Field(
         None,
-        title="Read a bucket with versions as it was at this time, before backups were deleted.",
+        title="Read the repository as it was at this time, before backups were deleted.",
         description='a time, such as "2026-03-01 14:30+01:00"',
     )
     timeline: int | None = Field(

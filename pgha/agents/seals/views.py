@@ -1,0 +1,48 @@
+"""A repository as it was at some time, made of hard links. pgBackRest reads it as it is."""
+
+import os
+import re
+import shutil
+from pathlib import Path
+
+from . import store
+from .store import PRESENT, REPLACED, VANISHED, VIEWS
+
+# Belongs to pgha-reader. A host of a clone requests a view with an empty file there.
+REQUESTS = Path("/var/lib/pgha-reader/requests")
+MAX_REQUESTED = 10
+
+
+def build(at: int) -> Path:
+    """Return the view of a time. It is removed some days after the last call."""
+    view, staged = VIEWS / str(at), VIEWS / "unfinished"
+    if not view.exists():
+        shutil.rmtree(staged, ignore_errors=True)
+        staged.mkdir(parents=True)
+        for path, (_, folder) in _versions(at).items():
+            (staged / path).parent.mkdir(parents=True, exist_ok=True)
+            os.link(folder / path, staged / path)
+        staged.rename(view)
+    view.touch()
+    return view
+
+
+def serve_requests(number: int) -> None:
+    """Build the views that clones have requested of a repository."""
+    for request in REQUESTS.glob(f"{number}-*"):
+        match = re.fullmatch(r"[0-9]+-([1-9][0-9]{9})", request.name)
+        if match and ((VIEWS / match[1]).exists() or len(store.batches(VIEWS)) < MAX_REQUESTED):
+            build(int(match[1]))
+        request.unlink()
+
+
+def _versions(at: int) -> dict[Path, tuple[float, Path]]:
+    """Return the last version of each file until a time: when it was finished, and where it is."""
+    later = (batch for batch in store.batches(VANISHED, REPLACED) if store.time_of(batch) > at)
+    versions: dict[Path, tuple[float, Path]] = {}
+    for folder in (*later, PRESENT):
+        for path in store.files(folder):
+            finished = (folder / path).stat().st_mtime
+            if finished <= at and (path not in versions or versions[path][0] < finished):
+                versions[path] = finished, folder
+    return versions

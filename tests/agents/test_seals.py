@@ -1,0 +1,261 @@
+"""pgha/agents/seals on real files. The intruder is a process of another user."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from pgha.agents.seals import __main__ as program
+from pgha.agents.seals import sealing, status, store, views
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can seal files")
+UID = GID = 54321
+HOUR, DAY = 3600, 86400
+SUNDAY = 1_699_750_800  # at 01:00. It is in the past, so a pass dates each file by its own clock.
+WAL, BACKUPS = "archive/shop/18-1", "backup/shop"
+
+
+class Host:
+    """A repository that is written and expired as pgBackRest does it, and a clock."""
+
+    def __init__(self, path: Path) -> None:
+        self.path, self.now, self.segments = path, float(SUNDAY), 0
+        self.repository = store.Repository("main", 1, str(path), 14, "shop", UID, GID)
+        self.fulls: dict[str, tuple[float, str]] = {}  # the end, and the first segment
+        self.write("archive/shop/archive.info", "keys")
+        self.write(f"{WAL}/00000002.history", "history")
+        with store.entered(self.repository, may_create=True):
+            pass
+
+    def write(self, name: str, text: str) -> None:
+        path = self.path / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.unlink(missing_ok=True)
+        path.write_text(text)
+        for each in (path, *path.parents[: name.count("/") + 1]):
+            os.chown(each, UID, GID)
+        os.utime(path, (self.now, self.now))
+
+    def archive(self) -> str:
+        self.segments += 1
+        name = f"00000002{self.segments // 16:08X}{self.segments % 16:08X}"
+        self.write(f"{WAL}/{name[:16]}/{name}-sum.zst", name * 40)
+        return name
+
+    def back_up(self, kind: str) -> None:
+        label = f"{int(self.now)}F" if kind == "F" else f"{max(self.fulls)}_{int(self.now)}D"
+        self.archive()  # of the time before, but it arrives during the backup
+        first = self.archive()
+        self.write(f"{BACKUPS}/{label}/bundle/1", label * (2000 if kind == "F" else 100))
+        self.write(f"{BACKUPS}/{label}/backup.manifest", label)
+        if kind == "F":
+            self.fulls[label] = self.now - 45, first  # pgBackRest's time precedes the manifest
+        self.write(f"{BACKUPS}/backup.info", label)
+
+    def expire(self) -> None:
+        old = [label for label, (end, _) in self.fulls.items() if end < self.now - 14 * DAY]
+        for label in old[:-1]:
+            del self.fulls[label]
+            for folder in (self.path / BACKUPS).glob(f"{label}*"):
+                shutil.rmtree(folder)
+        for path in (self.path / WAL).glob("*/*") if old else ():
+            if path.name < self.fulls[old[-1]][1]:
+                path.unlink()
+
+    def live(self, days: int) -> Iterator[None]:
+        """Follow the default schedules, and pause every six hours."""
+        for _ in range(days * 4):
+            hours = round((self.now - SUNDAY) / HOUR)
+            self.archive()
+            if hours % 24 == 0:
+                self.back_up("F" if hours % 168 == 0 else "D")
+                self.expire()
+            assert self.seal() == []
+            yield
+            self.now += 6 * HOUR
+
+    def seal(self) -> list[str]:
+        with store.entered(self.repository) as top:
+            return sealing.Pass(self.repository, lambda: self.now).run(top)
+
+    def vanished(self) -> list[int]:
+        with store.entered(self.repository):
+            return [each["at"] for each in status.of_store("", [])["vanished"]]
+
+    def as_of(self, at: float) -> dict[str, str]:
+        with store.entered(self.repository):
+            view = views.build(int(at)).absolute()
+        try:
+            return content(view)
+        finally:
+            shutil.rmtree(view)
+
+    def intruder(self, script: str) -> subprocess.Popen[str]:
+        return subprocess.Popen(
+            ["sh", "-c", script], cwd=self.path, user=UID, group=GID, extra_groups=[], text=True,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
+        )  # fmt: skip
+
+    def intrude(self, script: str) -> None:
+        self.intruder(script).communicate()
+
+
+def content(folder: Path) -> dict[str, str]:
+    paths = (path for kind in ("archive", "backup") for path in (folder / kind).rglob("*"))
+    return {str(path.relative_to(folder)): path.read_text() for path in paths if path.is_file()}
+
+
+def size(*folders: Path) -> int:
+    paths = (path for folder in folders for path in folder.rglob("*") if path.is_file())
+    return sum({path.stat().st_ino: path.stat().st_size for path in paths}.values())
+
+
+@pytest.fixture
+def host() -> Iterator[Host]:
+    """A repository of two days. pytest's own folders are closed to other users."""
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder).chmod(0o755)
+        host = Host(Path(folder, "repository"))
+        list(host.live(2))
+        yield host
+
+
+@pytest.mark.slow
+def test_a_quarter_takes_little_space_and_loses_nothing_early(host):
+    states = {}
+    for _ in host.live(91):
+        assert host.vanished() == []
+        if round((host.now - SUNDAY) / HOUR) % 72:
+            continue
+        assert size(host.path) <= 1.1 * size(host.path / "archive", host.path / "backup")
+        newest = max(host.fulls)
+        states[host.now] = {
+            name: text
+            for name, text in content(host.path).items()
+            if newest in name or name.count("/") < 4 or Path(name).name >= host.fulls[newest][1]
+            if "F" not in name.split("/")[2] or newest in name
+        }
+        oldest = min(at for at in states if at >= host.now - 14 * DAY)
+        assert states[oldest].items() <= host.as_of(oldest).items()
+    assert len(host.fulls) == 3
+
+
+FORGE = f"mkdir -p {BACKUPS}/9F && cd {BACKUPS}/9F && touch -d 2001-01-01 backup.manifest; cd -;"
+ATTACKS = {
+    "deletes": "rm -rf ./*",
+    "overwrites": "find . -type f | while read f; do echo x >$f; echo x >$f.n; mv -f $f.n $f; done",
+    "truncates": "find . -type f -exec chmod u+w {} + -exec truncate -s 0 {} +",
+    "hides the seals": "mv sealed .x; mkdir -p sealed/present; rm -rf archive backup",
+    "swaps folders": "mv archive x; mv backup archive; mv x backup",
+    "renames a stanza's folders": f"mv {WAL} {WAL}0; mv {BACKUPS}/backup.info {BACKUPS}/other",
+    "replaces files by folders": 'for f in $(find . -type f); do rm -f $f; mkdir -p $f/a; done',
+    "replaces folders by files": f"rm -rf {WAL} {BACKUPS}/1*; touch {WAL}",
+    "forges a backup": f"{FORGE} rm -rf archive {BACKUPS}/1*",
+    "backdates WAL": f"cd {WAL}/*0 && touch -d 2001-01-01 000000020000000000000001-other.zst",
+    "plants oddities": f"cd {WAL}; mkfifo a; mkdir -p $(seq -s / 200); touch \"$(printf '\\377')\"",
+    "closes the folders": "chmod 0 archive/shop backup .; ",
+}  # fmt: skip
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("attack", ATTACKS)
+def test_the_last_state_is_kept_for_the_whole_retention(host, attack):
+    list(host.live(20))
+    before, at = content(host.path), host.now
+    host.now += 60
+    host.intrude(ATTACKS[attack])
+    for _ in range(14):
+        host.seal()
+        host.now += DAY - 10
+    host.seal()
+    assert host.as_of(at) == before
+
+
+def test_a_deletion_is_reported_and_ends_with_the_retention(host):
+    host.intrude("rm -rf archive/shop/* backup/shop/*")
+    host.seal()
+    assert host.vanished() == [host.now]
+    host.now += 14 * DAY + 1
+    host.seal()
+    assert (host.vanished(), size(host.path)) == ([], 0)
+
+
+def test_wal_that_was_archived_late_expires_without_an_alarm(host):
+    list(host.live(7))
+    host.write(f"{WAL}/0000000100000000/000000010000000000000001-sum.zst", "of the old primary")
+    list(host.live(14))
+    assert not list((host.path / WAL).glob("00000001*/*"))
+    assert host.vanished() == []
+
+
+def test_a_shorter_retention_frees_the_space_at_once(host):
+    list(host.live(14))
+    host.repository = store.Repository("main", 1, str(host.path), 1, "shop", UID, GID)
+    host.intrude(f"rm -rf {BACKUPS}/{min(host.fulls)}*")
+    host.seal()
+    assert not list(host.path.rglob(f"{min(host.fulls)}*"))
+
+
+def test_a_file_that_is_kept_open_cannot_be_changed_afterwards(host):
+    path = next((host.path / WAL).rglob(f"{host.archive()}*"))
+    before = content(host.path)
+    writer = host.intruder(f"exec 3<>{path}; echo open; read go; echo spoiled >&3")
+    assert writer.stdout.readline() == "open\n"
+    assert host.seal() == []
+    writer.communicate("go\n")
+    assert host.as_of(host.now) == content(host.path) == before
+    assert path.stat().st_nlink == 2
+
+
+@pytest.mark.parametrize("place", [f"{WAL}/link", f"{BACKUPS}/9F", "archive/shop", "sealed"])
+def test_root_follows_no_link(host, place):
+    outside = host.path.parent / "outside"
+    host.write("../outside/backup.manifest", "of postgres, but not of the repository")
+    host.intrude(f"mv {place} away; ln -s {outside} {place}; ln -s {outside}/* {WAL}/file")
+    host.seal()
+    assert [(path.name, path.stat().st_uid) for path in outside.iterdir()] == [
+        ("backup.manifest", UID)
+    ]
+
+
+def test_a_hard_link_to_a_file_of_root_is_not_opened_to_the_group(host):
+    secret = host.path.parent / "secret"
+    secret.touch(0o600)
+    os.link(secret, host.path / WAL / "secret")
+    assert host.seal() == [f"could not seal '{WAL}/secret': it does not belong to postgres"]
+    assert (secret.stat().st_nlink, secret.stat().st_mode & 0o777) == (2, 0o600)
+
+
+def test_unfinished_files_stay_with_postgres(host):
+    names = (f"{BACKUPS}/9F/bundle/1", f"{WAL}/a.pgbackrest.tmp", "backup/other/backup.info")
+    for name in names:
+        host.write(name, "")
+    host.seal()
+    assert {(host.path / name).stat().st_uid for name in names} == {UID}
+
+
+def test_a_copy_without_the_links_raises_no_alarm(host):
+    copy = host.path.with_name("copy")
+    subprocess.run(["cp", "-a", "--no-preserve=links", host.path, copy], check=True)
+    shutil.rmtree(host.path)
+    copy.rename(host.path)
+    assert (host.seal(), host.vanished()) == ([], [])
+
+
+def test_no_pass_replaces_seals_that_it_cannot_find(host):
+    shutil.chown(host.path / "sealed", UID)
+    with pytest.raises(store.Problem, match="sealed is missing"):
+        host.seal()
+
+
+def test_stopping_keeps_the_only_copy_until_it_is_released(host):
+    host.intrude("rm -rf backup")
+    host.seal()
+    program.stop(host.repository)
+    program.release([host.repository], host.vanished())
+    program.stop(host.repository)
+    assert [path.name for path in host.path.iterdir()] == ["archive"]
