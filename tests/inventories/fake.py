@@ -355,6 +355,7 @@ def _outputs(name):
                 ["pgha-verify-pages.timer"],
                 ["pgha-findings.service"],
                 ["pgha-disks.service"],
+                ["pgha-seals.timer"],
                 ["haproxy.service"],
                 ["pgbouncer.service"],
                 ["pgbackrest-backup@full.timer", "pgbackrest-backup@diff.timer"],

@@ -24,7 +24,7 @@ from pgha.operations.monitoring import exporters, own_metrics, server
 from pgha.operations.packages import updates
 from pgha.operations.patroni import early_failover, failover_slots, site
 from pgha.operations.patroni import members as patroni
-from pgha.operations.pgbackrest import clones, inspection, move, restore_test
+from pgha.operations.pgbackrest import clones, inspection, move, restore_test, seals
 from pgha.operations.pgbackrest import hosts as pgbackrest
 from pgha.operations.pgbackrest import site as site_backups
 from pgha.operations.procedures.adopt import steps
@@ -77,6 +77,7 @@ OPERATIONS: dict[str, list[Any]] = {
     "pgbackrest": [
         ssh_trust.exchange_keys,
         pgbackrest.configure_repository_host,
+        seals.configure,
         inspection.install,
         restore_test.install,
         restore_test.install_timers,

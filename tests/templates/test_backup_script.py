@@ -22,6 +22,7 @@ def backup(
         cluster=cluster_with(),
         keep_reserve="keep-reserve",
         pgbackrest="pgbackrest",
+        seals_status="status.json",
     )
     for name, script in {
         "backup": text,

@@ -72,8 +72,7 @@ def of(node: Node) -> dict[str, Traces]:
              hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf", seals.TIMER_FILE, seals.SERVICE_FILE),
             (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, repositories.MARKS, clones.HOME,
              *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
-             f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer",
-             *seals.PATHS),
+             f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer", *seals.PATHS),
         ),
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,

@@ -12,3 +12,4 @@ commands:
 - systemctl start --no-block pgbackrest-backup@full.service
 - systemctl start --no-block pgbackrest-backup-offsite@full.service
 - systemctl reset-failed 'pgbackrest-backup-offsite@*.service'
+- '[ ! -e /etc/pgha/seals.json ] || /usr/local/sbin/pgha-seals run'

@@ -16,5 +16,6 @@ commands:
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha check
 - systemctl start --no-block pgbackrest-backup-offsite@full.service
 - systemctl reset-failed 'pgbackrest-backup-offsite@*.service'
+- '[ ! -e /etc/pgha/seals.json ] || /usr/local/sbin/pgha-seals run'
 logs:
 - taking the first full backup to repository offsite

@@ -1,0 +1,4 @@
+host: pgbackrest
+facts:
+  FilesAndUnits: {paths: desired, but: {/data/pgbackrest/sealed: {user: root}}}
+noop: the backups are sealed
