@@ -1,4 +1,4 @@
 host: pgbackrest
 facts:
-  FilesAndUnits: {paths: desired, but: {/data/pgbackrest/sealed: {user: root}}}
+  FilesAndUnits: {paths: desired, units: {pgha-seals.timer: running}, but: {/data/pgbackrest/sealed: {user: root}}}
 noop: the backups are sealed
