@@ -19,9 +19,10 @@ def build(at: int) -> Path:
     if not view.exists():
         shutil.rmtree(staged, ignore_errors=True)
         staged.mkdir(parents=True)
-        for path, (_, folder) in _versions(at).items():
-            (staged / path).parent.mkdir(parents=True, exist_ok=True)
-            os.link(folder / path, staged / path)
+        for below, versions in _versions(at).items():
+            (staged / below).mkdir(parents=True, exist_ok=True)
+            for name, (_, seal) in versions.items():
+                os.link(seal, f"{staged}/{below}/{name}")
         staged.rename(view)
     view.touch()
     return view
@@ -36,13 +37,16 @@ def serve_requests(number: int) -> None:
         request.unlink()
 
 
-def _versions(at: int) -> dict[Path, tuple[float, Path]]:
-    """Return the last version of each file until a time: when it was finished, and where it is."""
+def _versions(at: int) -> dict[Path, dict[str, tuple[float, str]]]:
+    """Return the last version of each file until a time, by folder and name: its time and seal."""
     later = (batch for batch in store.batches(VANISHED, REPLACED) if store.time_of(batch) > at)
-    versions: dict[Path, tuple[float, Path]] = {}
-    for folder in (*later, PRESENT):
-        for path in store.files(folder):
-            finished = (folder / path).stat().st_mtime
-            if finished <= at and (path not in versions or versions[path][0] < finished):
-                versions[path] = finished, folder
-    return versions
+    folders: dict[Path, dict[str, tuple[float, str]]] = {}
+    for top in (*later, PRESENT):
+        for parent, _, names in os.walk(top):
+            below = Path(parent).relative_to(top)
+            for name in names:
+                seal = f"{parent}/{name}"  # with a million files, Path would take a minute
+                if (finished := os.lstat(seal).st_mtime) <= at:
+                    versions = folders.setdefault(below, {})
+                    versions[name] = max(versions.get(name, (0, "")), (finished, seal))
+    return folders
