@@ -29,6 +29,8 @@ from pgha import PROJECT
 
 TIMEOUT = 60
 PROGRAMS = {"pyinfra": "pyinfra_cli.main", "pgha": "pgha.__main__"}
+# pyinfra reads these when it imports its fake connector, which the simulation does in the server.
+NO_DELAY = {"PYINFRA_FAKE_DELAY": "0", "PYINFRA_FAKE_DELAY_JITTER": "0"}
 
 
 def run(
@@ -39,7 +41,7 @@ def run(
 ) -> tuple[int, str, str]:
     """Return the exit status of a run, and what it has printed on stdout and stderr."""
     with TemporaryFile("w+") as stdout, TemporaryFile("w+") as stderr:
-        server = _server(program)
+        server = _server(program, is_simulated="PGHA_SIMULATION" in environment)
         assert server.stdin is not None
         assert server.stdout is not None
         files = [f"/proc/{os.getpid()}/fd/{file.fileno()}" for file in (stdout, stderr)]
@@ -51,10 +53,14 @@ def run(
 
 
 @cache
-def _server(program: str) -> subprocess.Popen[str]:
+def _server(program: str, is_simulated: bool) -> subprocess.Popen[str]:
+    # The simulation's imports take as long as a short run. They include psycopg, and other runs
+    # have to be possible without that.
+    modules = ["tests.support.simulation"] if is_simulated else []
     return subprocess.Popen(
-        [sys.executable, "-m", "tests.support.command_line", program],
-        cwd=PROJECT, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        [sys.executable, "-m", "tests.support.command_line", program, *modules],
+        cwd=PROJECT, env=os.environ | NO_DELAY, text=True,
+        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
     )  # fmt: skip
 
 
@@ -113,6 +119,7 @@ if __name__ == "__main__":
         "pyinfra_cli.main",
         "pgha.cli.commands",
         "pgha.operations.procedures.upgrade.major",
+        *sys.argv[2:],
     ):
         import_module(module)
     _compile_templates()

@@ -12,8 +12,7 @@ import yaml
 from tests.support import command_line
 from tests.support.clusters import ROOT
 
-ENVIRONMENT = {"PYINFRA_FAKE_DELAY": "0", "PYINFRA_FAKE_DELAY_JITTER": "0",
-               "PYINFRA_PROGRESS": "off"}  # fmt: skip
+ENVIRONMENT = command_line.NO_DELAY | {"PYINFRA_PROGRESS": "off"}
 EVERYTHING_SHOWN = ("-vvv", "--diff", "--debug")
 
 
