@@ -124,7 +124,7 @@ def built() -> Iterator[Scene]:
 @pytest.fixture
 def scene(built: Scene) -> Scene:
     built.reset()
-    built.look()  # the inspection remembers what is intact
+    built.inspect()
     return built
 
 

@@ -33,6 +33,7 @@ needs_pgbackrest = pytest.mark.skipif(
 CLUSTER = cluster_with()
 NODE = Node(CLUSTER, CLUSTER.host("pgbackrest"), harness.PLATFORMS["debian"], cores=2)
 CHECK = "/usr/local/bin/pgha-check"
+INSPECT = "/usr/local/bin/pgha-inspect-backups"
 # Where the files of a host are that the checks run or read.
 OF_THE_HOST = r"(?=/usr/local/|/var/lib/pgha/|/run/pgha-|/var/spool/|/data/pgbackrest)"
 REAL_FACTS = ("pgha.facts.pgbackrest", "pgha.facts.restorable")
@@ -203,6 +204,12 @@ class Scene:
         self.scheduled(
             "report", "verify", "success" if self.scheduled("run", "verify") else "failed"
         )
+
+    def inspect(self) -> None:
+        """Inspect an intact repository, so that the inspection remembers its files."""
+        program, verified = self.host.path(INSPECT), self.metrics / "pgha_check_verify.prom"
+        done = self.run(program, "pgha", "1", self.repository, verified)
+        assert done.returncode == 0, done.stdout + done.stderr
 
     def reported_backup(self) -> int | None:
         """Return the end of the last backup, as the hourly check reports it to the live page."""
