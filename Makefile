@@ -49,18 +49,20 @@ lint: .venv/ready docs  ## 1 min: check style, types, words and links; seconds f
 # These modules run alone: they import parts of pyinfra that replace Python's threads, and pytest-xdist
 # does not work without them. A marker would not help, since pytest imports a module to read it.
 FACT_TESTS := tests/facts/test_facts.py tests/facts/test_preflight_facts.py tests/operations/test_site_folders.py
-WITHOUT_HOSTS := -n auto $(addprefix --ignore=,tests/e2e $(FACT_TESTS))
+WITHOUT_HOSTS := $(addprefix --ignore=,tests/e2e $(FACT_TESTS))
 
 unit: .venv/ready $(BIN)/promtool  ## 2 min: run the quick tests, which need no hosts
 	$(BIN)/pytest -q --junitxml=$(RESULTS)/facts.xml $(FACT_TESTS)
-	$(BIN)/pytest -q --junitxml=$(RESULTS)/quick.xml -m "not slow" $(WITHOUT_HOSTS)
+	$(BIN)/pytest -q --junitxml=$(RESULTS)/quick.xml -m "not slow" -n auto $(WITHOUT_HOSTS)
 
 ##: Before a change lands, and before a release
 
-test-rest: unit-slow short  ## 25 min: run what must also pass before a change lands: the next two
+test-rest: unit-slow short  ## ~35 min: run what must also pass before a change lands: the next two
 
-unit-slow: .venv/ready $(BIN)/promtool $(BIN)/prometheus-alertmanager  ## 5 min: run the other tests that need no hosts
-	$(BIN)/pytest -q -m slow $(WITHOUT_HOSTS)
+# Many of these tests wait for PostgreSQL or pgBackRest, so there is one more worker than cores. They take
+# from milliseconds to a minute, so an idle worker takes over tests from the others.
+unit-slow: .venv/ready $(BIN)/promtool $(BIN)/prometheus-alertmanager  ## ~15 min: run the other tests that need no hosts
+	$(BIN)/pytest -q -m slow -n $$(($$(nproc) + 1)) --dist worksteal $(WITHOUT_HOSTS)
 
 # These use a testbed of their own, so a running demo is not affected.
 journey short e2e test-long test-backup test-bucket test-alerts test-lifecycle test-sites test-vm \

@@ -4,17 +4,20 @@ import json
 import re
 import subprocess
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from itertools import groupby
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from pgha.agents.findings.model import STAGES, Unmet
+from pgha.model.alert_rules import Rule
 from pgha.model.cluster import Cluster
 from pgha.operations.monitoring import server
 from tests.support.alerts import PROMTOOL
+from tests.support.rule_inputs import metrics_read, with_dependencies
 
 STEP, BEFORE = 15, 300  # seconds between samples, and before the fault
+SPOT_CHECKS = 50  # one of so many cases is also evaluated with all rules and series
 DISK = {"mountpoint": "/data", "fstype": "ext4"}
 Labels = dict[str, str]
 Value = float | Callable[[int], float] | None
@@ -88,10 +91,19 @@ class Metrics:
         self.lost.add(lost)
         self.roles.pop(lost, None)
 
-    def for_promtool(self) -> list[dict[str, str]]:
+    def by_metric(self) -> dict[str, frozenset[object]]:
+        """Return all series of each metric, in a form that can be compared."""
+        content = defaultdict[str, list[object]](list)
+        for (name, _, labels), values in self.series.items():
+            content[name].append((name, labels, *map(values.get, self.times)))
+        return {name: frozenset(series) for name, series in content.items()}
+
+    def for_promtool(self, only: Container[str] | None = None) -> list[dict[str, str]]:
+        """Return the series of all metrics, or only those of some."""
         return [
             {"series": f"{name}{{{labels}}}", "values": _notation([*map(values.get, self.times)])}
             for (name, _, labels), values in self.series.items()
+            if only is None or name in only
         ]
 
 
@@ -121,7 +133,15 @@ def alerts(clusters: Sequence[Metrics], rules: str, folder: Path) -> list[Alert]
     queries = [
         {"expr": f"{edge}_over_time({times})", "eval_time": duration} for edge in ("min", "max")
     ]
-    output = _test(folder, series, promql_expr_test=queries)
+    # Only these checks print summaries. The first one of an alert is that of its start.
+    names = sorted({*re.findall(r"\balert: (\w+)", rules)})
+    checks = [
+        {"eval_time": f"{time}s", "alertname": name}
+        for time in range(0, BEFORE + clusters[0].times[-1] + 1, STEP)
+        for name in names
+    ]
+    test = {"input_series": series, "promql_expr_test": queries, "alert_rule_test": checks}
+    output = _run(folder, [test], STEP, STEP)
     if "SUCCESS" in output:
         return []
     assert output.count("got: ") == len(queries), output
@@ -129,10 +149,7 @@ def alerts(clusters: Sequence[Metrics], rules: str, folder: Path) -> list[Alert]
         {labels: int(float(time)) for labels, time in re.findall(r"(\{.*?\"\}) ([\d.E+]+)", line)}
         for line in re.findall(r"got: (.*)", output)
     )
-    moments = sorted({(time, _labels(text)["alertname"]) for text, time in starts.items()})
-    checks = [{"eval_time": f"{time}s", "alertname": name} for time, name in moments]
     summaries = dict[str, str]()
-    output = _test(folder, series, alert_rule_test=checks)
     for labels, notes in re.findall(r"Labels:(\{.*\})\s+Annotations:(\{.*\})", output):
         summaries.setdefault(str(_labels(labels)), _labels(notes)["summary"])
     return [
@@ -141,22 +158,62 @@ def alerts(clusters: Sequence[Metrics], rules: str, folder: Path) -> list[Alert]
     ]
 
 
-def firing_at_the_end(cases: Sequence[Metrics], rules: str, folder: Path) -> list[list[Labels]]:
-    """Return the alerts of each case. To be quick, the rules are also evaluated only half-way."""
-    (folder / "rules.yml").write_text(rules)
+def firing_at_the_end(
+    cases: Sequence[Metrics], rules: Sequence[Rule], folder: Path
+) -> list[list[Labels]]:
+    """Return the alerts of each case. To be quick, the rules are also evaluated only half-way.
+
+    Most cases differ in few metrics. A rule is evaluated only for the first of those cases that
+    agree in all the series that it reads.
+    """
+    metrics = {name for case in cases for name, _, _ in case.series}
+    reads = {
+        rule["alert"]: metrics_read(with_dependencies([rule["alert"]], rules), metrics)
+        for rule in rules
+    }
+    assert len(reads) == len(rules)
+    first: dict[tuple[str, frozenset[object]], int] = {}
+    sources = []  # for each case: by alert, the number of the case that it is evaluated for
+    batches = defaultdict[tuple[str, ...], list[int]](list)
+    for number, case in enumerate(cases):
+        content = case.by_metric()
+        source = {
+            alert: first.setdefault((alert, frozenset(map(content.get, read))), number)
+            for alert, read in reads.items()
+        }
+        sources.append(source)
+        if new := tuple(alert for alert in source if source[alert] == number):
+            batches[new].append(number)
+    fired: dict[int, list[Labels]] = {}
+    for new, numbers in batches.items():
+        batch = with_dependencies(new, rules)
+        read = metrics_read(batch, metrics)
+        results = _evaluate([cases[number] for number in numbers], batch, folder, read)
+        fired.update(zip(numbers, results, strict=True))
+    firing = [
+        [each for alert, n in source.items() for each in fired[n] if each["alertname"] == alert]
+        for source in sources
+    ]
+    # This notices a rule that reads more than its text shows.
+    directly = _evaluate(cases[::SPOT_CHECKS], rules, folder)
+    for combined, direct in zip(firing[::SPOT_CHECKS], directly, strict=True):
+        assert sorted(combined, key=str) == sorted(direct, key=str), (combined, direct)
+    return firing
+
+
+def _evaluate(
+    cases: Sequence[Metrics], rules: Sequence[Rule], folder: Path, only: set[str] | None = None
+) -> list[list[Labels]]:
+    (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "all", "rules": rules}]}))
     times = cases[0].times
     duration = BEFORE + times[-1]
     # Each case has to fail, so that promtool prints its result.
     query = 'ALERTS{alertstate="firing"} or vector(0)'
     check = {"expr": query, "eval_time": f"{duration}s"}
-    tests = [{"input_series": each.for_promtool(), "promql_expr_test": [check]} for each in cases]
+    tests = [{"input_series": m.for_promtool(only), "promql_expr_test": [check]} for m in cases]
     results = re.findall(r"got: (.*)", output := _run(folder, tests, times.step, duration // 2))
     assert len(results) == len(cases), output
     return [[*map(_labels, re.findall(r'\{\w.*?"\}', line))] for line in results]
-
-
-def _test(folder: Path, series: list[dict[str, str]], **checks: Any) -> str:
-    return _run(folder, [{"input_series": series, **checks}], STEP, STEP)
 
 
 def _run(folder: Path, tests: Sequence[dict[str, Any]], step: int, interval: int) -> str:

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-import yaml
 
 from pgha.model import alert_rules
 from pgha.model.cluster import Cluster
@@ -36,7 +35,7 @@ from tests.support.alert_faults import (
 from tests.support.clusters import WITH_BUCKET, cluster_with
 from tests.support.outages import DISK, Alert, Labels, Metrics
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.first]
 
 KINDS = ("email", "slack", "pagerduty")
 FULL = "/data on {} is full"
@@ -300,8 +299,7 @@ def pages(cluster: Cluster, cases: Sequence[tuple[str, ...]], folder: Path) -> l
         for rule in rules
         if rule["labels"]["severity"] == "critical"
     ]
-    text = yaml.safe_dump({"groups": [{"name": "all", "rules": critical}]})
-    firing = outages.firing_at_the_end(every, text, folder)
+    firing = outages.firing_at_the_end(every, critical, folder)
     alerts = [each | {"cluster": str(n)} for n, own in enumerate(firing) for each in own]
     # PagerDuty opens one incident for a group, so a second alert in it would wake no one.
     keys, incidents = alertmanager.documented("pagerduty")["route"]["group_by"], defaultdict(list)
