@@ -22,8 +22,9 @@ PATHS = (FOLDER, agent.SETTINGS, f"{programs.LIBRARY}/seals-*", SCRIPT)
 RUN = f"[ ! -e {agent.SETTINGS} ] || {SCRIPT} run"
 # For a command that moves or removes a repository on purpose.
 STOP = f"[ ! -e {agent.SETTINGS} ] || {SCRIPT} stop"
+# The seals stay with their backups, until the directory is deleted.
 REMOVE = (
-    f"{{ [ ! -e {TIMER_FILE} ] || systemctl disable --now {TIMER} {SERVICE}; }} && {{ {STOP}; }}"
+    f"{{ [ ! -e {TIMER_FILE} ] || systemctl disable --now {TIMER} {SERVICE}; }}"
     f" && rm -rf {TIMER_FILE} {SERVICE_FILE} {' '.join(PATHS)} && systemctl daemon-reload"
 )
 

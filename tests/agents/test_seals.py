@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -47,7 +48,8 @@ class Host:
         return name
 
     def back_up(self, kind: str) -> None:
-        label = f"{int(self.now)}F" if kind == "F" else f"{max(self.fulls)}_{int(self.now)}D"
+        began = time.strftime("%Y%m%d-%H%M%S", time.gmtime(self.now - 600))
+        label = f"{began}F" if kind == "F" else f"{max(self.fulls)}_{began}D"
         self.archive()  # of the time before, but it arrives during the backup
         first = self.archive()
         self.write(f"{BACKUPS}/{label}/bundle/1", label * (2000 if kind == "F" else 100))
@@ -153,8 +155,8 @@ ATTACKS = {
     "swaps folders": "mv archive x; mv backup archive; mv x backup",
     "renames a stanza's folders": f"mv {WAL} {WAL}0; mv {BACKUPS}/backup.info {BACKUPS}/other",
     "replaces files by folders": 'for f in $(find . -type f); do rm -f $f; mkdir -p $f/a; done',
-    "replaces folders by files": f"rm -rf {WAL} {BACKUPS}/1*; touch {WAL}",
-    "forges a backup": f"{FORGE} rm -rf archive {BACKUPS}/1*",
+    "replaces folders by files": f"rm -rf {WAL} {BACKUPS}/2*; touch {WAL}",
+    "forges a backup": f"{FORGE} rm -rf archive {BACKUPS}/2*",
     "backdates WAL": f"cd {WAL}/*0 && touch -d 2001-01-01 000000020000000000000001-other.zst",
     "plants oddities": f"cd {WAL}; mkfifo a; mkdir -p $(seq -s / 200); touch \"$(printf '\\377')\"",
     "closes the folders": "chmod 0 archive/shop backup .; ",
@@ -254,8 +256,76 @@ def test_no_pass_replaces_seals_that_it_cannot_find(host):
 
 def test_stopping_keeps_the_only_copy_until_it_is_released(host):
     host.intrude("rm -rf backup")
-    host.seal()
     program.stop(host.repository)
     program.release([host.repository], host.vanished())
     program.stop(host.repository)
     assert [path.name for path in host.path.iterdir()] == ["archive"]
+
+
+def test_a_lock_of_postgres_does_not_stop_a_pass(host):
+    holder = host.intruder("exec 3<sealed; flock 3; echo locked; exec sleep 5")
+    assert holder.stdout.readline() == "locked\n"
+    host.seal()
+    assert holder.poll() is None
+    holder.kill()
+    holder.communicate()
+
+
+def test_old_files_that_are_moved_in_do_not_enter_earlier_views(host):
+    host.now = time.time()
+    host.write(f"{BACKUPS}/backup.history/2026/old", "is never sealed")
+    host.now += HOUR
+    host.seal()
+    before = host.as_of(time.time())
+    info = "archive/shop/archive.info"
+    host.intrude(f"rm -f {info}; mv {BACKUPS}/backup.history/2026 {info}")
+    host.seal()
+    assert (host.path / "sealed/present" / info / "old").stat().st_mtime == host.now
+    assert before[info] == host.as_of(time.time())[info]
+
+
+@pytest.mark.parametrize("name", ["archive/shop/archive.info", "archive/shop/filler"])
+def test_the_deletion_of_keys_or_of_a_filler_is_listed(host, name):
+    host.write(name, "text")
+    host.seal()
+    host.intrude(f"rm -f {name}")
+    host.seal()
+    assert host.vanished() == [host.now]
+
+
+def test_files_that_are_moved_away_and_back_keep_their_seals(host):
+    before = size(host.path)
+    host.intrude("mv backup away")
+    host.seal()
+    host.intrude("mv away backup")
+    assert (host.seal(), host.vanished(), size(host.path)) == ([], [], before)
+
+
+def test_files_that_were_given_to_postgres_are_sealed_again(host):
+    subprocess.run(["chown", "-R", str(UID), host.path / "archive"], check=True)
+    host.seal()
+    files = (path for path in (host.path / "archive").rglob("*") if path.is_file())
+    assert {path.stat().st_uid for path in files} == {0}
+
+
+def test_the_first_wal_after_a_major_upgrade_expires_without_an_alarm(host):
+    list(host.live(20))
+    first, second = (f"archive/shop/19-2/0000000100000000/{1:08X}{n:016X}-sum" for n in (1, 2))
+    host.write(first, "before the first backup")
+    host.back_up("F")
+    list(host.live(1))
+    host.write(second, "after it")
+    host.seal()
+    host.intrude(f"rm -f {first}")
+    assert (host.seal(), host.vanished()) == ([], [])
+    host.intrude(f"rm -f {second}")
+    assert (host.seal(), host.vanished()) == ([], [host.now])
+
+
+def test_the_files_of_a_former_passphrase_leave_without_an_alarm(host):
+    label = time.strftime("%Y%m%d-%H%M%SF", time.gmtime(host.now))
+    host.write(f"passphrase-2/{BACKUPS}/{label}/backup.manifest", "")
+    host.seal()
+    host.now += 14 * DAY
+    host.intrude("rm -rf archive backup")
+    assert (host.seal(), host.vanished()) == ([], [])

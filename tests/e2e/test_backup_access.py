@@ -104,7 +104,7 @@ def test_the_repository_is_encrypted(cluster: None) -> None:
     # A file that OpenSSL encrypted with a passphrase begins with "Salted__". Bundles and block
     # incremental files consist of parts that are encrypted one by one. Unencrypted parts would show
     # the magic number of zstd.
-    files = "find /data/pgbackrest -type f ! -name '*.lock'"
+    files = "find /data/pgbackrest -path '*/pgha/*' -type f ! -name '*.lock'"
     header_of_each = f"{files} ! -path '*/bundle/*' ! -name '*.pgbi' -print0 | xargs -0 -n 1"
     is_salted = 'sh -c \'test "$(head -c 8 "$0")" = Salted__ || echo "$0"\''
     assert int(bed.on("pgbackrest", f"{files} | wc -l")) > 5

@@ -259,7 +259,8 @@ def small_disk(intact_backups: None) -> Iterator[None]:
 
     def while_stopped(commands: str) -> None:  # WAL that arrives now would miss one of the copies
         bed.on("pgbackrest", f"{PGBACKREST} stop --force")
-        bed.on("pgbackrest", commands)
+        bed.on("pgbackrest", "systemctl stop pgha-seals.timer pgha-seals.service")
+        bed.on("pgbackrest", f"{commands} && systemctl start pgha-seals.timer")
         bed.on("pgbackrest", f"{PGBACKREST} start")
 
     while_stopped(

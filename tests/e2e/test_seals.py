@@ -52,7 +52,9 @@ def test_an_expiry_after_the_retention_frees_the_space_without_an_alarm():
     on_repository("systemctl start pgbackrest-backup@full && pgha-seals run")
     on_repository("apt-get install -y -q faketime")
     later = "env NO_FAKE_STAT=1 faketime -f +15d"
+    on_repository("systemctl stop pgha-seals.timer pgha-seals.service")
     on_repository(f"{later} {PGBACKREST} expire && {later} pgha-seals run")
+    on_repository("pgha-seals run && systemctl start pgha-seals.timer")
     assert len(info()["backup"]) == 1
     assert on_repository(f"find {REPOSITORY} -path '*/{first}/*'") == ""
     assert protection()["vanished"] == []
@@ -94,5 +96,6 @@ def test_an_additional_repository_is_restored_over_tls(cluster):
     sql("DROP TABLE second")
     words = (word for each in (*options, "confirm=pgha") for word in ("--data", each))
     run = bed.pyinfra("day2/restore.py", "-y", *data, *words)
-    assert run.code == 0, run.stderr[-3000:]
+    assert "Restore of pgha to latest is done" in run.stdout, run.stderr[-3000:]
+    assert "pgha backup full --repository second" in run.stderr  # its backups stay deleted
     assert sql("TABLE second") == "9"

@@ -8,7 +8,6 @@ import shutil
 import sys
 import time
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 
 from . import SETTINGS, sealing, status, store, views
@@ -36,8 +35,8 @@ def run(repositories: list[Repository], may_create: bool = False) -> None:
 def stop(repository: Repository) -> None:
     """Remove the seals of a repository that is no longer used, unless they are the only copy."""
     with suppress(Problem, FileNotFoundError), store.entered(repository) as top:
-        if store.batches(VANISHED):
-            print(f"{repository.directory}/{store.NAME} stays: it has backups that have vanished")
+        if sealing.Pass(repository).run(top) or store.batches(VANISHED):
+            print(f"{repository.directory}/{store.NAME} stays: it may have the only copy of files")
             return
         for path in sorted(Path().iterdir(), key=lambda path: path == PRESENT):
             shutil.rmtree(path) if path.is_dir() else path.unlink()
@@ -61,6 +60,7 @@ def list_vanished(repositories: list[Repository]) -> None:
                 lines += [
                     f"{at}  {each.name}: {len(paths)} files, {mib:.0f} MiB, vanished before"
                     f" {_date(at)}, kept until {_date(at + each.retention_seconds)}",
+                    f"    in {each.directory}/{store.NAME}/{batch}",
                     *(f"    {str(path)!a}" for path in sorted({*paths[:1], *paths[-1:]})),
                 ]
     print("\n".join(lines) or "Nothing has vanished.")
@@ -113,8 +113,6 @@ def main() -> None:
     repositories = _read_settings()
     match arguments.action:
         case "start":
-            for directory in status.last_directories() - {each.directory for each in repositories}:
-                stop(replace(repositories[0], directory=directory))
             run(repositories, may_create=True)
         case "stop":
             for each in repositories:

@@ -6,18 +6,21 @@ this, since postgres can write it. Only the times at which root has sealed files
 backup releases nothing until it has been there for the whole retention period.
 """
 
+import calendar
 import re
 import shutil
 from enum import Enum, auto
-from functools import cached_property
 from pathlib import Path
+from time import strptime
 
 from . import store
 from .store import PRESENT, REPLACED, VANISHED, VIEWS, Repository
 
 MANIFEST = "backup.manifest"
 SEGMENT = re.compile(r"[0-9A-F]{24}-")
-# pgBackRest dates a backup before it writes the manifest, and may get WAL before the first file.
+OTHER_WAL = re.compile(r"[0-9A-F]{8}\.history$|[0-9A-F]{24}\.([0-9A-F]{8}\.backup$|partial)")
+INFO = re.compile(r"(archive|backup)\.info(\.copy)?")
+# pgBackRest dates the end of a backup before it writes the manifest, and by another host's clock.
 MARGIN_SECONDS = 3600
 VIEW_SECONDS = 3 * 86400  # a view keeps expired files on the disk
 
@@ -35,46 +38,53 @@ class Expiry:
     def __init__(self, repository: Repository, now: float) -> None:
         self._oldest = now - repository.retention_seconds
         self._fulls = full_backups(PRESENT)
+        self._begins = {full: min(_beginning(full), end) for full, end in self._fulls.items()}
         self._last_segments: dict[Path, str] = {}
 
-    def fate(self, seal: Path) -> Fate:
-        finished = seal.stat().st_mtime
-        kind, _, folder, *below = _in_repository(seal)
+    def fate(self, seal: Path, has_successor: bool = False) -> Fate:
+        finished, tree = seal.stat().st_mtime, _tree(seal)
+        kind, _, folder, *below = seal.relative_to(tree).parts
         if kind == "backup" and below:
-            return self._of_backup(folder, finished)
+            return self._after(finished, [full for full in self._fulls if full.name != folder])
         if kind == "archive" and len(below) == 2 and SEGMENT.match(seal.name):
             return self._of_segment(seal, finished)
-        # However old, archive.info and the histories of timelines are needed by the newest backup.
-        return Fate.REPLACED
+        # However old, the info files and histories of timelines are needed by the newest backup.
+        if INFO.fullmatch(seal.name) and not has_successor:
+            others = [full for full in self._fulls if _tree(full) != tree]  # a new passphrase's
+            return self._after(finished, others)
+        is_usual = INFO.fullmatch(seal.name) or OTHER_WAL.match(seal.name)
+        return Fate.REPLACED if is_usual else Fate.VANISHED
 
-    def _of_backup(self, label: str, finished: float) -> Fate:
-        ends = [end for full, end in self._fulls.items() if full.name != label and end > finished]
+    def _after(self, finished: float, fulls: list[Path]) -> Fate:
+        """Return the fate of a file that any later one of these backups makes needless."""
+        ends = [self._fulls[full] for full in fulls if self._fulls[full] > finished]
         if not ends or min(ends) > self._oldest + MARGIN_SECONDS:
             return Fate.VANISHED
         return Fate.RELEASED if min(ends) <= self._oldest else Fate.DUE_SOON
 
     def _of_segment(self, seal: Path, finished: float) -> Fate:
-        for end, begin in self._expiring:
-            if finished < begin - MARGIN_SECONDS:
-                return Fate.RELEASED if end <= self._oldest else Fate.DUE_SOON
+        later = [full for full, begin in self._begins.items() if finished < begin - MARGIN_SECONDS]
+        if (fate := self._after(finished, later)) is not Fate.VANISHED:
+            return fate
         # pgBackRest expires by name. This includes WAL from just before the backup, and WAL that
         # was archived late. It is kept, since its name could be forged, but raises no alarm.
-        is_expected = seal.name <= self._last_segment(seal.parents[1])
-        return Fate.REPLACED if is_expected else Fate.VANISHED
-
-    @cached_property
-    def _expiring(self) -> list[tuple[float, float]]:
-        """Return the end and the beginning of each full backup that lets older files expire."""
-        latest = self._oldest + MARGIN_SECONDS
-        return sorted((end, _beginning(full)) for full, end in self._fulls.items() if end <= latest)
+        archive = seal.parents[1].relative_to(PRESENT)
+        if archive not in self._last_segments:
+            self._last_segments[archive] = self._last_segment(archive)
+        return Fate.REPLACED if seal.name <= self._last_segments[archive] else Fate.VANISHED
 
     def _last_segment(self, archive: Path) -> str:
-        """Return the last segment that was archived before the end of such a backup."""
-        if archive not in self._last_segments:
-            end = max((end for end, _ in self._expiring), default=0)
-            earlier = (path for path in archive.glob("*/*") if path.stat().st_mtime <= end)
-            self._last_segments[archive] = max((path.name for path in earlier), default="")
-        return self._last_segments[archive]
+        """Return the last segment from before the end of a backup that lets WAL expire.
+
+        That is an old backup, or the first one of a new archive, as after a major upgrade.
+        """
+        folders = (PRESENT, *store.batches(REPLACED))
+        paths = (path for folder in folders for path in (folder / archive).glob("*/*"))
+        times = {path.name: path.stat().st_mtime for path in paths if SEGMENT.match(path.name)}
+        ends, first = sorted(self._fulls.values()), min(times.values())
+        old = [end for end in ends if end <= self._oldest + MARGIN_SECONDS]
+        last = max([0, *old, *[end for end in ends if end >= first][:1]])
+        return max((name for name, time in times.items() if time <= last), default="")
 
 
 def full_backups(folder: Path) -> dict[Path, float]:
@@ -106,13 +116,14 @@ def remove_expired(repository: Repository, now: float) -> None:
 
 
 def _beginning(full: Path) -> float:
-    """Return the time of a backup's first file, even if that has vanished."""
-    copies = (batch / full.relative_to(PRESENT) for batch in store.batches(VANISHED))
-    paths = (folder / path for folder in (full, *copies) for path in store.files(folder))
-    return min((path.stat().st_mtime for path in paths), default=0)
+    """Return when a backup has begun. pgha-backup names it after that time, in UTC."""
+    try:
+        return calendar.timegm(strptime(full.name, "%Y%m%d-%H%M%SF"))
+    except ValueError:
+        return 0
 
 
-def _in_repository(seal: Path) -> tuple[str, ...]:
-    """Return the parts of a seal's path, beginning with `archive` or `backup`."""
-    parts = seal.relative_to(PRESENT).parts
-    return parts[1:] if parts[0].startswith("passphrase-") else parts
+def _tree(path: Path) -> Path:
+    """Return the folder with `archive` and `backup` that a path in PRESENT belongs to."""
+    top = path.relative_to(PRESENT).parts[0]
+    return PRESENT / top if top.startswith("passphrase-") else PRESENT

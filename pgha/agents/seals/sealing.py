@@ -26,7 +26,7 @@ MODE = 0o440
 MAX_DEPTH = 12  # a file in a tablespace has 9 levels
 BATCH_SECONDS = 10
 UNFINISHED = ".pgbackrest.tmp"
-COMPLETED = Path("completed")  # exists after the first pass
+LAST_PASS = Path("last-pass")  # its mtime is when that began
 # The name has changed since its folder was listed.
 CHANGED = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP)
 Listing = dict[str, os.DirEntry[str]]
@@ -35,7 +35,8 @@ Listing = dict[str, os.DirEntry[str]]
 class Pass:
     def __init__(self, repository: Repository, clock: Callable[[], float] = time.time) -> None:
         self._repository, self._clock = repository, clock
-        self._is_first = not COMPLETED.exists()
+        self._began = clock()
+        self._last_pass = LAST_PASS.stat().st_mtime if LAST_PASS.exists() else None
         self._expiry = expiry.Expiry(repository, clock())
         self._problems: list[str] = []
         self._departed: list[Path] = []
@@ -55,8 +56,8 @@ class Pass:
             except OSError as error:
                 self._note(str(seal.relative_to(PRESENT)), error)
         expiry.remove_expired(self._repository, self._clock())
-        if self._is_first and not self._problems:
-            COMPLETED.touch()
+        LAST_PASS.touch()
+        os.utime(LAST_PASS, (self._began, self._began))
         return self._problems
 
     def _compare(self, folder: int, prefix: str, is_finished: bool) -> None:
@@ -64,6 +65,7 @@ class Pass:
         entries, seals = _list(folder), _list_seals(PRESENT / prefix)
         if self._is_backup(prefix):
             is_finished = MANIFEST in entries
+        self._take_back([seal for seal in seals.values() if seal.is_file()])
         for name in seals.keys() - entries.keys():
             self._departed += _seals_in(PRESENT / prefix / name)
         is_inside = self._is_inside(prefix)
@@ -87,7 +89,7 @@ class Pass:
             if self._is_copy(entry.stat(follow_symlinks=False), seal.stat()):
                 return
             for old in _seals_in(PRESENT / path):  # they make room for the new file at once
-                fate = self._expiry.fate(old)
+                fate = self._expiry.fate(old, has_successor=True)
                 self._set_aside(old, Fate.REPLACED if fate is Fate.DUE_SOON else fate)
         if is_folder and path.count("/") < MAX_DEPTH:
             with closing(os.open(entry.name, FOLDER, dir_fd=folder)) as below:
@@ -106,22 +108,36 @@ class Pass:
             if not (stat.S_ISREG(status.st_mode) and (is_new or self._is_sealed(status))):
                 raise OSError(errno.EPERM, "it does not belong to postgres")
             seal.parent.mkdir(parents=True, exist_ok=True)
-            # postgres can set an mtime, but no ctime. Files from before the first pass may have
-            # been copied here, and only their mtime tells when pgBackRest will expire them.
-            finished = min(status.st_mtime if self._is_first else status.st_ctime, self._clock())
-            # A sealed file under a second name gets a copy, so that the first one keeps its time.
+            finished = self._finished(status)
             if is_new or status.st_nlink == 1:
                 self._take(file, finished)
                 with suppress(OSError):
                     _require_no_writer(file)
                     _link(file, seal)
                     return
-            else:
-                finished = self._clock()
+            elif _has_returned(seal, status):
+                return
+            # A sealed file under a second name gets a copy, so that the first one keeps its time.
             self._copy(file, status, seal, finished)
             # The repository gets the copy, too, so that it takes no space of its own.
-            os.link(seal, name + UNFINISHED, dst_dir_fd=folder)
-            os.rename(name + UNFINISHED, name, src_dir_fd=folder, dst_dir_fd=folder)
+            if os.path.samestat(status, os.lstat(name, dir_fd=folder)):
+                os.link(seal, name + UNFINISHED, dst_dir_fd=folder)
+                os.rename(name + UNFINISHED, name, src_dir_fd=folder, dst_dir_fd=folder)
+
+    def _finished(self, status: os.stat_result) -> float:
+        """Return the time from which views have a file."""
+        if self._last_pass is None:
+            # They may have been copied here. Only the mtime tells when pgBackRest expires them.
+            return min(status.st_mtime, self._clock())
+        # postgres can set no ctime. But it can move a folder with old files that were not sealed.
+        return min(max(status.st_ctime, self._last_pass), self._clock())
+
+    def _take_back(self, seals: list[os.DirEntry[str]]) -> None:
+        """Undo an administrator's `chown -R`. One file stands for its folder, to keep this fast."""
+        if seals and not self._is_sealed(seals[0].stat()):
+            for seal in seals:
+                with closing(os.open(seal, os.O_RDONLY | os.O_NONBLOCK)) as file:
+                    self._take(file, seal.stat().st_mtime)
 
     def _take(self, file: int, finished: float) -> None:
         os.fchown(file, 0, self._repository.gid)
@@ -167,9 +183,7 @@ class Pass:
                 left += 1
             target.parent.mkdir(parents=True, exist_ok=True)
             seal.rename(target)
-        with suppress(OSError):  # until a folder is not empty
-            for folder in list(seal.parents)[:-2]:
-                folder.rmdir()
+        store.remove_empty_folders(seal)
 
     def _note(self, path: str, error: OSError) -> None:
         self._problems.append(f"could not seal {path!a}: {error.strerror}")
@@ -186,6 +200,17 @@ def _list_seals(folder: Path) -> Listing:
 
 def _seals_in(path: Path) -> list[Path]:
     return [path / name for name in store.files(path)] if path.is_dir() else [path]
+
+
+def _has_returned(seal: Path, file: os.stat_result) -> bool:
+    """Give a file its seal back if it was only moved away for a while."""
+    for batch in store.batches(VANISHED, REPLACED):
+        former = batch / seal.relative_to(PRESENT)
+        if former.is_file() and os.path.samestat(file, former.stat()):
+            former.rename(seal)
+            store.remove_empty_folders(former)
+            return True
+    return False
 
 
 def _require_no_writer(file: int) -> None:

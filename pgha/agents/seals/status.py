@@ -51,14 +51,6 @@ def mark_seen(after: int) -> None:
             _mark(batch).mkdir(exist_ok=True)
 
 
-def last_directories() -> set[str]:
-    """Return the directories of the last pass."""
-    if not Path(STATUS).exists():
-        return set()
-    status: Status = json.loads(Path(STATUS).read_text(encoding="utf-8"))
-    return {each["directory"] for each in status["repositories"].values()}
-
-
 def write(status: Status) -> None:
     passes = ["# TYPE pgha_seals_pass_timestamp_seconds gauge"]
     deletions = ["# TYPE pgha_seals_vanished gauge"]

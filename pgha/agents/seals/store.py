@@ -12,6 +12,7 @@ So it is made the working directory, and all paths below are relative.
 import fcntl
 import os
 import stat
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -67,7 +68,9 @@ def entered(repository: Repository, may_create: bool = False) -> Iterator[int]:
         if store is None and not may_create:
             raise Problem(f"{repository.directory}/{NAME} is missing, or does not belong to root")
         store = stack.enter_context(closing(_create(top, repository) if store is None else store))
-        fcntl.flock(store, fcntl.LOCK_EX)
+        # postgres can open the store itself, and could hold a lock on it forever.
+        lock = stack.enter_context(closing(os.open(PRESENT, FOLDER, dir_fd=store)))
+        fcntl.flock(lock, fcntl.LOCK_EX)
         stack.callback(os.chdir, Path.cwd())
         os.fchdir(store)
         yield top
@@ -87,6 +90,13 @@ def files(folder: Path) -> Iterator[Path]:
     for parent, _, names in os.walk(folder):
         below = Path(parent).relative_to(folder)
         yield from (below / name for name in names)
+
+
+def remove_empty_folders(path: Path) -> None:
+    """Remove the folders above a seal that has gone, except for PRESENT, VANISHED and REPLACED."""
+    with suppress(OSError):  # until one is not empty
+        for folder in list(path.parents)[:-2]:
+            folder.rmdir()
 
 
 def _find(top: int) -> int | None:
@@ -114,6 +124,9 @@ def _create(top: int, repository: Repository) -> int:
         if not _is_roots(store):
             os.rmdir(NAME, dir_fd=top)
             raise Problem(f"root cannot own files in {repository.directory}")
+        for kind in ("access", "default"):  # inherited, they could let postgres change the views
+            with suppress(OSError):
+                os.removexattr(store, f"system.posix_acl_{kind}")
         os.fchown(store, 0, repository.gid)
         os.fchmod(store, 0o750)
         os.mkdir(PRESENT, 0o700, dir_fd=store)
@@ -122,7 +135,9 @@ def _create(top: int, repository: Repository) -> int:
 
 def _vacate(top: int) -> None:
     with suppress(FileNotFoundError):
-        os.rename(NAME, f"not-{NAME}-{time.time_ns()}", src_dir_fd=top, dst_dir_fd=top)
+        aside = f"not-{NAME}-{time.time_ns()}"
+        os.rename(NAME, aside, src_dir_fd=top, dst_dir_fd=top)
+        print(f"{NAME} did not belong to root, and is now {aside}", file=sys.stderr)
 
 
 def _is_roots(folder: int) -> bool:

@@ -3,10 +3,13 @@
 import os
 import re
 import shutil
+import sys
+import time
+from contextlib import suppress
 from pathlib import Path
 
 from . import store
-from .store import PRESENT, REPLACED, VANISHED, VIEWS
+from .store import PRESENT, REPLACED, VANISHED, VIEWS, Problem
 
 # Belongs to pgha-reader. A host of a clone requests a view with an empty file there.
 REQUESTS = Path("/var/lib/pgha-reader/requests")
@@ -15,6 +18,8 @@ MAX_REQUESTED = 10
 
 def build(at: int) -> Path:
     """Return the view of a time. It is removed some days after the last call."""
+    if at > time.time():  # this view would lack files that are still to come
+        raise Problem("this time is in the future on the repository host")
     view, staged = VIEWS / str(at), VIEWS / "unfinished"
     if not view.exists():
         shutil.rmtree(staged, ignore_errors=True)
@@ -32,9 +37,14 @@ def serve_requests(number: int) -> None:
     """Build the views that clones have requested of a repository."""
     for request in REQUESTS.glob(f"{number}-*"):
         match = re.fullmatch(r"[0-9]+-([1-9][0-9]{9})", request.name)
-        if match and ((VIEWS / match[1]).exists() or len(store.batches(VIEWS)) < MAX_REQUESTED):
-            build(int(match[1]))
-        request.unlink()
+        try:
+            is_known = match and (VIEWS / match[1]).exists()
+            if match and (is_known or len(store.batches(VIEWS)) < MAX_REQUESTED):
+                build(int(match[1]))
+        except (Problem, OSError) as error:  # that does not stop the sealing
+            print(f"could not build the view {request.name!a}: {error}", file=sys.stderr)
+        with suppress(OSError):
+            request.unlink()
 
 
 def _versions(at: int) -> dict[Path, dict[str, tuple[float, str]]]:
