@@ -34,6 +34,7 @@ from pgha.operations import (
     unfreeze,
 )
 from pgha.operations.patroni import logins
+from pgha.operations.pgbackrest import protection
 from pgha.operations.preflight import secrets_id
 from pgha.operations.procedures.leaving import remove
 from pgha.operations.secrets import save_secrets
@@ -81,5 +82,6 @@ for secrets in host.loop(steps):  # only a new CA takes more than one step
         etcd.delete_old_users(node, secrets)  # every host has the new passwords by now
     record.save_settings(node, secrets)
 remove.end_abandoned(node)
+protection.finish_deploy(node, steps[-1])
 status.show(node, after_deploy=True)
 preview.report()

@@ -20,7 +20,7 @@ from pgha.model.tasks import RENEWAL
 from pgha.model.tls import CA_FILE, require_same_time, utc_now
 from pgha.operations import packages, record, run
 from pgha.operations.etcd import auth
-from pgha.operations.pgbackrest import clones, repositories
+from pgha.operations.pgbackrest import clones, protection, repositories
 from pgha.operations.postgresql import databases
 from pgha.operations.preflight import (
     announcement,
@@ -92,6 +92,8 @@ def check() -> tuple[Node, list[Secrets]]:
         bucket.refuse_old_pgbackrest(node)
         known = applied if applied.settings else changes.record_of_another_host(node)
         bucket.refuse(node, steps[0], known)
+        complete = known if known.version else changes.record_of_another_host(node)
+        protection.begin_deploy(node, steps[0], complete)
     announcement.announce(node)
     return node, steps
 

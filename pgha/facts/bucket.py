@@ -21,12 +21,14 @@ class HttpsResponse(Fact[str | None]):
     program = "openssl"
 
     @override
-    def command(self, server: str, port: int, ca_file: str | None) -> StringCommand:
+    def command(
+        self, server: str, port: int, ca_file: str | None, seconds: int = 15
+    ) -> StringCommand:
         words = ["-connect", f"{server}:{port}", *(["-CAfile", ca_file] if ca_file else [])]
         words += ["-verify_ip" if is_host_address(server) else "-verify_hostname", server]
         return StringCommand(
-            "timeout 15 openssl s_client -quiet -crlf -verify_quiet -verify_return_error"
-            f" {shlex.join(words)} 2>&1; [ $? != 124 ] || echo 'no answer in 15 s'; echo"
+            f"timeout {seconds} openssl s_client -quiet -crlf -verify_quiet -verify_return_error"
+            f" {shlex.join(words)} 2>&1; [ $? != 124 ] || echo 'no answer in {seconds} s'; echo"
         )
 
     @override

@@ -53,6 +53,7 @@ def first_deploy():
         SHOP.create(f"cluster_name = 'shop'\npgbackrest_bucket = {SEAWEEDFS.settings}")
         SHOP.describe(SHOP.nodes, haproxy=row.haproxy)
         SHOP.add_keys("main", SEAWEEDFS.keys)
+        SHOP.configure(pgbackrest_unprotected=["main"])
     SHOP.configure(haproxy_virtual_ip=bed.VIRTUAL_IP)
     for operation in row.killed_at:
         SHOP.kill_at(operation, "deploy.py")

@@ -94,6 +94,7 @@ def options(
     }
     file.write_text(yaml.safe_dump(yaml.safe_load(before) | {"repositories": keys}))
     options = ["--data", f"pgbackrest_repositories={json.dumps(repositories)}"]
+    options += ["--data", 'pgbackrest_unprotected=["bucket"]']
     bed.deploy(*options)
     return options
 
@@ -213,7 +214,7 @@ def test_the_cluster_is_restored_on_new_hosts_from_a_bucket_alone(
 ) -> None:
     """Follow "Restore onto empty hosts" in docs/restore.md."""
     offsite = json.loads(options[1].partition("=")[2])[-1] | {"path": "/lost-site"}
-    setting = ("--data", f"pgbackrest_repositories={json.dumps([offsite])}")
+    setting = ("--data", f"pgbackrest_repositories={json.dumps([offsite])}", *options[2:])
     bed.deploy()
     bed.deploy(*setting)
     with writing() as writers:

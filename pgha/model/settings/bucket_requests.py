@@ -1,6 +1,6 @@
-"""A signed request that tries the settings of a bucket, and what its response means.
+"""Signed requests that try the settings of a bucket, and what their responses mean.
 
-A host sends it before a deploy has installed anything there, so pgBackRest cannot do this yet.
+A host sends them before a deploy has installed anything there, so pgBackRest cannot do this yet.
 """
 
 import base64
@@ -9,6 +9,7 @@ import hashlib
 import hmac
 import re
 from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from email.utils import format_datetime, parsedate_to_datetime
 from urllib.parse import quote
@@ -40,6 +41,41 @@ class Unreachable(ClusterError):
     """The store has not answered, or has an error of its own. The settings may be right."""
 
 
+@dataclass(frozen=True)
+class Request:
+    """A request for a bucket, or for the file `name` below the repository's path.
+
+    + query: quoted, and sorted by name
+    + body: whole lines, each with CRLF
+    """
+
+    method: str
+    name: str = ""
+    query: str = ""
+    headers: Mapping[str, str] = field(default_factory=dict)
+    body: str = ""
+
+
+class Response(str):
+    """What OpenSSL has printed. No message may quote it, since it may repeat the key."""
+
+    def find(self, pattern: str) -> str:
+        match = re.search(pattern, self, re.IGNORECASE | re.MULTILINE)
+        return match[1].strip() if match else ""
+
+    @property
+    def status(self) -> str:
+        return self.find(r"^HTTP/1\.\d (\d+)")
+
+    @property
+    def code(self) -> str:
+        return self.find(r"<Code>(\w+)</Code>")
+
+    @property
+    def cause(self) -> str:
+        return self.code or f"HTTP {self.status}"
+
+
 def address(bucket: S3Store | AzureStore) -> tuple[str, int, str]:
     """Return the server of a bucket, its port, and the bucket's path there."""
     match = re.fullmatch(r"(?:https://)?([\w.-]+)(?::(\d+))?/?", bucket.endpoint)
@@ -59,30 +95,48 @@ def listing(
     bucket: S3Store | AzureStore, keys: Mapping[str, str], stanza: str, now: datetime
 ) -> str:
     """Return a request for the file that shows whether a stanza exists; `now` is in UTC."""
-    server, _, path = address(bucket)
     prefix = f"{bucket.path[1:]}/backup/{stanza}/backup.info"
     if isinstance(bucket, S3Store):
-        query = f"list-type=2&prefix={quote(prefix, safe='')}"
-        headers = _s3_headers(bucket, keys, query, now)
+        request = Request("GET", query=f"list-type=2&prefix={quote(prefix, safe='')}")
     else:
         query = f"comp=list&prefix={quote(prefix, safe='')}&restype=container"
-        query += f"&{keys['key'].lstrip('?')}" if bucket.key_type == "sas" else ""
         headers = {} if bucket.key_type == "sas" else _azure_headers(bucket, keys, prefix, now)
-    headers = {"host": server, "connection": "close", **headers}
+        request = Request("GET", query=query, headers=headers)
+    return text_of(request, bucket, keys, now)
+
+
+def text_of(
+    request: Request, bucket: S3Store | AzureStore, keys: Mapping[str, str], now: datetime
+) -> str:
+    """Return a request with S3's signature or Azure's SAS. Without keys, it is anonymous."""
+    server, _, path = address(bucket)
+    path += f"{bucket.path}/{request.name}" if request.name else ""
+    query, headers = request.query, {"host": server, **request.headers}
+    if request.body:
+        digest = hashlib.md5(request.body.encode(), usedforsecurity=False).digest()
+        headers["content-md5"] = base64.b64encode(digest).decode()
+        headers["content-length"] = str(len(request.body))
+    if keys and isinstance(bucket, S3Store):
+        headers = _s3_headers(bucket, keys, replace(request, headers=headers), path, now)
+    elif keys and bucket.key_type == "sas":
+        query = f"{query}&{keys['key'].lstrip('?')}".lstrip("&")
+    target = f"{path}?{query}" if query else path
     lines = "".join(f"{name}: {value}\n" for name, value in headers.items())
-    return f"GET {path}?{query} HTTP/1.1\n{lines}\n"
+    body = request.body.replace("\r", "")  # OpenSSL adds it to each line
+    return f"{request.method} {target} HTTP/1.1\n{lines}connection: close\n\n{body}"
 
 
 def _s3_headers(
-    bucket: S3Store, keys: Mapping[str, str], query: str, now: datetime
+    bucket: S3Store, keys: Mapping[str, str], request: Request, path: str, now: datetime
 ) -> dict[str, str]:
     """Sign with AWS Signature Version 4."""
-    server, _, path = address(bucket)
-    stamp, empty = f"{now:%Y%m%dT%H%M%SZ}", hashlib.sha256().hexdigest()
-    headers = {"host": server, "x-amz-content-sha256": empty, "x-amz-date": stamp}
+    stamp, body = f"{now:%Y%m%dT%H%M%SZ}", hashlib.sha256(request.body.encode()).hexdigest()
+    unsorted = {**request.headers, "x-amz-content-sha256": body, "x-amz-date": stamp}
+    headers = dict(sorted(unsorted.items()))
     names, scope = ";".join(headers), f"{stamp[:8]}/{bucket.region}/s3/aws4_request"
-    request = "\n".join(["GET", path, query, *map(":".join, headers.items()), "", names, empty])
-    text = f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n{hashlib.sha256(request.encode()).hexdigest()}"
+    parts = [request.method, path, request.query, *map(":".join, headers.items()), "", names, body]
+    digest = hashlib.sha256("\n".join(parts).encode()).hexdigest()
+    text = f"AWS4-HMAC-SHA256\n{stamp}\n{scope}\n{digest}"
     signature = f"AWS4{keys['key_secret']}".encode()
     for part in (*scope.split("/"), text):
         signature = hmac.digest(signature, part.encode(), "sha256")
@@ -107,16 +161,9 @@ def _azure_headers(
 
 
 def has_stanza(bucket: S3Store | AzureStore, response: str, host: str, now: datetime) -> bool:
-    """Return whether the response to `listing` has the stanza; raises ClusterError for an error.
-
-    No message quotes the response, which may repeat the key.
-    """
-
-    def find(pattern: str) -> str:
-        match = re.search(pattern, response, re.IGNORECASE | re.MULTILINE)
-        return match[1].strip() if match else ""
-
-    status, code = find(r"^HTTP/1\.\d (\d+)"), find(r"<Code>(\w+)</Code>")
+    """Return whether the response to `listing` has the stanza; raises ClusterError for an error."""
+    answer = Response(response)
+    find, status, code = answer.find, answer.status, answer.code
     failure = f"{host} could not read {bucket.url}"
     if status == "200" and find("<(ListBucketResult|EnumerationResults)"):
         return bool(find(r"(backup\.info)</(?:Key|Name)>"))
@@ -134,7 +181,7 @@ def has_stanza(bucket: S3Store | AzureStore, response: str, host: str, now: date
         hint = f"Use the region {region} and its endpoint in pgbackrest_bucket."
         raise ClusterError(f"{failure}: the region is wrong", hint if region else SETTINGS_HINT)
     cause, hint = CAUSES.get(code, ("the answer is no listing of a bucket", SETTINGS_HINT))
-    raise ClusterError(f"{failure}: {cause} ({code or f'HTTP {status}'})", hint)
+    raise ClusterError(f"{failure}: {cause} ({answer.cause})", hint)
 
 
 def _unreachable(bucket: S3Store | AzureStore, failure: str, output: str) -> Unreachable:

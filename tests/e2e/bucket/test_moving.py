@@ -28,6 +28,7 @@ def test_a_repository_host_reads_any_repository(store: Store) -> None:
     PARIS.set(f"pgbackrest_bucket = None\npgbackrest_repositories = [{azure}]")
     PARIS.set("postgresql_version -= 1")
     PARIS.add_keys("azure", AZURITE.keys)
+    PARIS.configure(pgbackrest_unprotected=["azure"])
     PARIS.run("pgha deploy -y")
     assert PARIS.query("SHOW archive_mode") == "on"
     assert "cipher-pass" not in bed.on("node1", "cat /etc/pgbackrest.conf")

@@ -29,6 +29,7 @@ class BucketCluster(Site):
         """Write a new folder, with the keys of the store."""
         shutil.rmtree(self.path, ignore_errors=True)
         self.create(f"cluster_name = '{self.name}'\npgbackrest_bucket = {store.settings}")
+        self.configure(pgbackrest_unprotected=[] if store.has_versions else ["main"])
         self.set("haproxy_check_ms = 5000")  # these tests have no clients
         self.describe(self.nodes, haproxy="_nodes[-1:]", **groups)
         self.add_keys("main", store.keys)

@@ -111,13 +111,16 @@ class Minio(Store):
     def start(self) -> None:
         super().start()
         (policy,) = re.findall(r"(?s)```json(.*?)```", (bed.ROOT / "docs/bucket.md").read_text())
-        bed.on(HOST, "cat >/etc/store/policy", stdin=policy.replace("acme-backups", BUCKET))
-        self.client("admin policy create store manual /etc/store/policy")
+        self.add_policy("manual", policy.replace("acme-backups", BUCKET))
         self.add_user(LIMITED_USER, SECRET)
 
-    def add_user(self, name: str, secret: str) -> None:
+    def add_policy(self, name: str, policy: str) -> None:
+        bed.on(HOST, "cat >/etc/store/policy", stdin=policy)
+        self.client(f"admin policy create store {name} /etc/store/policy")
+
+    def add_user(self, name: str, secret: str, policy: str = "manual") -> None:
         self.client(f"admin user add store {name} {secret}")
-        self.client(f"admin policy attach store manual --user {name}")
+        self.client(f"admin policy attach store {policy} --user {name}")
 
     @property
     def program(self) -> str:

@@ -1,0 +1,125 @@
+"""A deploy tests whether an intruder on a member could destroy the backups in a bucket.
+
+A repair looks like any other deploy until it is done. So only a new bucket is refused before the
+first change. Any other one is tested after the last change, and `pgha check` tests all of them.
+"""
+
+from datetime import timedelta
+
+from pydantic import TypeAdapter
+from pyinfra import host, state
+
+from pgha.facts.bucket import HttpsResponse
+from pgha.facts.patroni import PatroniStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.model.deploy.record import Record
+from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
+from pgha.model.settings import bucket_protection, bucket_requests
+from pgha.model.settings.bucket_protection import BucketRepository, Protection
+from pgha.model.settings.bucket_requests import Request, Response
+from pgha.model.settings.repositories import AnyRepository, Gcs, Repository
+from pgha.model.settings.stores import AnyBucket, Bucket
+from pgha.model.tls import utc_now
+from pgha.operations import operation, run
+from pgha.operations.util import failures
+from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.run_state import per_run
+
+SECONDS = 5  # for a request. The first one without an answer ends the test of its bucket.
+
+_is_repair_by_host = per_run(dict[str, bool])  # it has only the host that tests
+
+
+def buckets(cluster: Cluster) -> list[BucketRepository]:
+    """Return the buckets that have to be protected."""
+    settings = cluster.pgbackrest
+    return [
+        each
+        for each in settings.all_repositories
+        if isinstance(each, BucketRepository) and each.name not in settings.unprotected
+    ]
+
+
+def examine(node: Node, bucket: BucketRepository, secrets: Secrets, writes: bool) -> Protection:
+    """Test a bucket from this host, with its clock."""
+    if isinstance(bucket, Gcs):
+        return Protection(doubt="pgha cannot test Google Cloud Storage")
+    keys = {name: secrets.key(bucket.name, name).strip() for name in bucket.keys}
+
+    def send(request: Request, is_anonymous: bool = False) -> Response:
+        now = utc_now() + timedelta(seconds=node.clock_ahead)
+        server, port, _ = bucket_requests.address(bucket)
+        text = bucket_requests.text_of(request, bucket, {} if is_anonymous else keys, now)
+        output = read(
+            HttpsResponse, fresh=True, server=server, port=port, ca_file=bucket.ca_file,
+            seconds=SECONDS, _stdin=text,
+        )  # fmt: skip
+        return Response(output or "")
+
+    return bucket_protection.examine(bucket, keys, node.cluster.stanza, send, writes)
+
+
+def begin_deploy(node: Node, secrets: Secrets, applied: Record) -> None:
+    """Raise ClusterError for an unprotected bucket that this deploy would begin to use.
+
+    + applied: the record of any host of the cluster; it is empty for a new cluster
+    """
+    cluster = node.cluster
+    # Other tasks include a deploy, and a restore follows a bootstrap. None of them may wait.
+    is_deploy = run.task().name == "deploy" and not run.options().bootstrap
+    if not (is_deploy and buckets(cluster) and run.first_of(cluster.backup_hosts)):
+        return
+    _is_repair_by_host()[node.name] = is_repair = bool(applied.version) and _is_repair(node)
+    for bucket in buckets(cluster):
+        if is_repair or bucket.url in _urls_in(applied):
+            continue
+        if flaw := examine(node, bucket, secrets, writes=not run.is_preview()).flaw:
+            raise bucket_protection.refusal(bucket, flaw, cluster.pgbackrest.unprotected)
+
+
+def finish_deploy(node: Node, secrets: Secrets) -> None:
+    if node.name in _is_repair_by_host():
+        try_keys(node=node, secrets=secrets, is_repair=_is_repair_by_host()[node.name])
+
+
+@operation("Test whether the keys can destroy backups")
+def try_keys(node: Node, secrets: Secrets, is_repair: bool) -> None:
+    """End the deploy with an error if a bucket is unprotected, or a repair with a warning."""
+    for bucket in buckets(node.cluster) if state.is_executing else ():
+        protection = examine(node, bucket, secrets, writes=True)
+        if protection.doubt:
+            problem = f"could not test whether {bucket.url} is protected: {protection.doubt}"
+            run.report(f"\nWARNING: {ClusterError(problem, bucket_protection.MANUAL)}")
+        if not protection.flaw:
+            continue
+        accepted = node.cluster.pgbackrest.unprotected
+        error = bucket_protection.refusal(bucket, protection.flaw, accepted)
+        run.report(f"\n{'WARNING' if is_repair else 'ERROR'}: {error}")
+        if not is_repair:
+            run.exit_with(1)
+            done = ["The deploy has made all its changes."]
+            failures.postponed().append(ClusterError(error.problem, error.hint, done))
+    host.noop("this changes nothing on the hosts")
+
+
+def _is_repair(node: Node) -> bool:
+    """Return whether something of a cluster that was deployed is lost, missing or replaced."""
+    cluster, options, active = node.cluster, run.options(), run.active_hosts()
+    if options.replaced_hosts or options.new_data or options.new_repository:
+        return True
+    if any(each.name not in active for each in cluster.hosts):
+        return True
+    first = cluster.postgres_members[0].name
+    members = read_if_up(PatroniStatus, first, urls=cluster.rest_urls)
+    return not members or not all(member.is_healthy for member in members)
+
+
+def _urls_in(applied: Record) -> list[str]:
+    main = applied.settings.get("pgbackrest_bucket")
+    others = applied.settings.get("pgbackrest_repositories", [])
+    stores = [
+        TypeAdapter[Bucket | None](AnyBucket | None).validate_python(main),
+        *map(TypeAdapter[Repository](AnyRepository).validate_python, others),
+    ]
+    return [store.url for store in stores if isinstance(store, Bucket)]

@@ -1,0 +1,90 @@
+"""A deploy refuses keys that can destroy backups, but repairs. The tests build on each other."""
+
+import json
+import re
+
+import pytest
+
+from tests.e2e.support import states
+from tests.e2e.support import testbed as bed
+from tests.e2e.support.buckets import BucketCluster
+from tests.e2e.support.stores import BUCKET, MINIO, SECRET, USER
+
+pytestmark = pytest.mark.long
+SHOP = BucketCluster("shop", ["node1"])
+UNLIMITED = {"key": USER, "key_secret": SECRET}
+PROBLEM = f"could destroy the backups in s3://{BUCKET}/pgha: the keys can delete versions"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _hosts() -> None:
+    states.enter_installed(PGHA_SHARED="1")
+    MINIO.start()
+    SHOP.begin(MINIO)
+
+
+def probes() -> int:
+    return MINIO.client(f"ls --recursive --versions store/{BUCKET}").count("/pgha-probe")
+
+
+def protection() -> str:
+    checks = json.loads(SHOP.shell("pgha check --json 2>/dev/null").stdout)["checks"]
+    (check,) = (each for each in checks if each["name"] == "protection")
+    return f"{check['status']}: {check['evidence']}"
+
+
+def test_a_new_cluster_is_refused_and_works_with_the_printed_policy() -> None:
+    SHOP.add_keys("main", UNLIMITED)
+    assert PROBLEM in SHOP.refused("pgha deploy --preview")
+    refusal = SHOP.refused("pgha deploy -y")
+    assert PROBLEM in refusal
+    assert 'pgbackrest_unprotected = ["main"]' in refusal
+    assert (bed.on("node1", "ls -d /etc/pgha", check=False), probes()) == ("", 0)
+    (policy,) = re.findall(r"(?ms)^    \{$.*^    \}$", refusal)
+    MINIO.add_policy("printed", policy)
+    MINIO.add_user("printed", SECRET, "printed")
+    SHOP.add_keys("main", {"key": "printed", "key_secret": SECRET})
+    assert "WARNING" not in SHOP.run("pgha deploy -y")
+    assert "This deploy changed nothing." in SHOP.run("pgha deploy -y")
+    assert re.match("ok: .*protected back to .* never expire", protection())
+    assert probes() == 1
+
+
+def test_an_additional_bucket_is_refused_before_any_change() -> None:
+    more = {"name": "offsite", "path": "/second", "retention_days": 7, "full_schedule": "weekly"}
+    SHOP.configure(pgbackrest_repositories=[MINIO.settings | more])
+    SHOP.add_keys("offsite", UNLIMITED)
+    refusal = SHOP.refused("pgha deploy -y")
+    SHOP.configure(pgbackrest_repositories=[])
+    assert f'"arn:aws:s3:::{BUCKET}/second/*"' in refusal
+    assert 'pgbackrest_unprotected = ["offsite"]' in refusal
+    assert "/second" not in bed.on("node1", "cat /etc/pgbackrest.conf")
+
+
+def test_a_running_cluster_gets_its_changes_and_then_the_error() -> None:
+    MINIO.client("admin policy detach store printed --user printed")
+    MINIO.client("admin policy attach store readwrite --user printed")
+    bed.on("node1", "systemctl stop haproxy")
+    output = SHOP.refused("pgha deploy -y")
+    assert PROBLEM in output
+    assert output.count('"Statement"') == 1
+    assert bed.on("node1", "systemctl is-active haproxy") == "active"
+    assert re.match("failed: .*the keys can delete versions", protection())
+
+
+def test_a_repair_and_a_renewal_succeed() -> None:
+    assert PROBLEM not in SHOP.run("pgha rotate certificates -y")
+    bed.on("node1", "systemctl stop patroni")
+    assert re.search(f"WARNING: .*{PROBLEM}", SHOP.run("pgha deploy -y"))
+    SHOP.wait_writing()
+
+
+def test_an_unreachable_bucket_only_warns() -> None:
+    with MINIO.away():
+        assert "protected: the bucket does not answer" in SHOP.run("pgha deploy -y")
+
+
+def test_the_setting_accepts_the_risk() -> None:
+    SHOP.configure(pgbackrest_unprotected=["main"])
+    assert PROBLEM not in SHOP.run("pgha deploy -y")
+    assert re.match("warning: .*pgbackrest_unprotected", protection())
