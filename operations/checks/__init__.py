@@ -26,6 +26,7 @@ from pgha.operations.checks import (
     placement,
     pools,
     postgresql,
+    protection,
     reads,
     routing,
     site,
@@ -101,6 +102,10 @@ CHECKS = (
     Check("backup", "pgbackrest", "first", backups.collect, backups.backup),
     Check("backup_verify", "pgbackrest", "first", backups.collect_results, backups.backup_verify),
     Check("restore_test", "pgbackrest", "first", backups.collect_results, backups.restore_test),
+    Check(
+        "protection", "pgbackrest", "first", protection.collect, protection.evaluate,
+        is_advisory=True,
+    ),
     Check("disk_space", "", "all", hosts.collect_disk_space, hosts.disk_space),
     Check(
         "wal_disk", "postgres", "all", placement.collect_wal_disk, placement.wal_disk,

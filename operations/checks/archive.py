@@ -246,7 +246,7 @@ def collect_timelines(node: Node, secrets: Secrets) -> object:
     return (strays,) if backups and backups["system"] in own else NOTHING
 
 
-def timelines(_: Cluster, archives: Mapping[int, Archive]) -> CheckResult:
+def timelines(cluster: Cluster, archives: Mapping[int, Archive]) -> CheckResult:
     """No repository has a timeline that is newer than that of the primary.
 
     A replica that was promoted by hand leaves one. It appears in the report only if it fails.
@@ -263,4 +263,10 @@ def timelines(_: Cluster, archives: Mapping[int, Archive]) -> CheckResult:
             remove = f"{VERBATIM}pgha pgbackrest --repo={number} --recurse repo-rm"
             commands += [f"{remove} {path}" for path in archive.paths_of(stray)]
     hint = 'Read "The archive has a stray timeline" in docs/backups.md. This deletes it:'
+    sealed = cluster.pgbackrest.sealed
+    if any(archive.strays and number in sealed for number, archive in archives.items()):
+        commands.append(
+            "Its files then count as vanished, which pages. On the repository host, run `sudo"
+            " pgha-seals list`, and `sudo pgha-seals release ID` for these files."
+        )
     return result("", problems, "\n".join([hint, *commands]))

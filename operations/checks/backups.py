@@ -8,6 +8,7 @@ from shlex import quote
 
 from pyinfra import state
 
+from pgha.agents.seals.store import NAME as SEALED
 from pgha.facts.files import FilesAndUnits, UnitState
 from pgha.facts.pgbackrest import (
     DAMAGED_CATALOG,
@@ -27,7 +28,7 @@ from pgha.model.settings import repositories as settings
 from pgha.model.settings.repositories import MAIN
 from pgha.model.systems.logs import last_cause
 from pgha.model.tasks import command
-from pgha.model.text import count
+from pgha.model.text import VERBATIM, count
 from pgha.operations import Commands, operation, run
 from pgha.operations.checks.result import CheckResult, result
 from pgha.operations.pgbackrest import inspection, repositories
@@ -113,7 +114,7 @@ def backup(
         " -u 'pgbackrest-backup*' -u 'pgha-check@*'`."
         " To retry a failed unit, run `systemctl start` on it."
     )
-    return result("; ".join(evidence), problems, " ".join(repairs) or hint)
+    return result("; ".join(evidence), problems, " ".join(repairs).strip() or hint)
 
 
 def _catalog_problems(
@@ -149,9 +150,11 @@ def _damage_problems(damage: Damage) -> list[str]:
 def _repair(repository: settings.Repository, problems: str) -> list[str]:
     """Return what to do about damage in a repository."""
     if "Permission denied" in problems and isinstance(repository, settings.Posix):
-        path = quote(repository.path)
-        owner, mode = f"sudo chown -R postgres: {path}", f"sudo chmod -R u+rwX {path}"
-        return [f"On the host of that directory, run `{owner}` and `{mode}`."]
+        # Sealed files must keep their owner and mode.
+        others = rf"-name {SEALED} -prune -o ! -type l ! \( -user root -group postgres -perm 440 \)"
+        changes = "-execdir chown -h postgres: {} + -execdir chmod u+rwX {} +"
+        repair = f"{VERBATIM}sudo find {quote(repository.path)} {others} {changes}"
+        return [f"On the host of that directory, run:\n{repair}\n"]
     if "cannot be restored" in problems:
         return [inspection.hint(repository.name)]
     if DAMAGED_CATALOG.search(problems) or NO_BACKUP in problems or "of a link" in problems:

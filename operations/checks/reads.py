@@ -8,6 +8,7 @@ from pgha.facts.host import FreeSpace
 from pgha.facts.host_needs import HostLacks
 from pgha.facts.pgbackrest import PgbackrestInfo, ScheduledCheckResults
 from pgha.facts.postgresql import ParameterValues, TablespaceDirectories
+from pgha.facts.seals import SealStatus
 from pgha.facts.secrets import DeployedSecrets
 from pgha.facts.services import OutdatedServices
 from pgha.facts.tls import TrustedCertificates
@@ -56,4 +57,5 @@ def of_the_checks(node: Node) -> list[Request]:
         requests.append((ScheduledCheckResults, {"path": cluster.pgbackrest.metrics_path}))
     if node.host.is_repository:
         requests += [(PgbackrestInfo, {"stanza": cluster.stanza}), inspection.request(cluster)]
+        requests.append((SealStatus, {}))
     return requests

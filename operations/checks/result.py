@@ -49,7 +49,7 @@ class Check:
       found by host name. It returns None when no host could answer. The first two paragraphs of
       its docstring are the check's entry in docs/checks.md
     + is_optional: leave the check out of the report when no host found anything
-    + is_advisory: it is about applications, so it only warns at the end of an upgrade or restore
+    + is_advisory: the cluster works without it, so it only warns after an upgrade or restore
     + unit: the systemd unit whose last error on the faulty hosts explains a failure
     + patience: for the scope "first", how many seconds a failure may last before it counts; called
       with the Cluster and what `collect` has returned

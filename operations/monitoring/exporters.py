@@ -6,6 +6,7 @@ They answer over TLS, and only to clients with a certificate of the cluster's CA
 from pyinfra import host
 from pyinfra.api import QuoteString, StringCommand
 
+from pgha.agents.seals.status import FOLDER as SEALS
 from pgha.facts.postgresql import SERVICE, MonitoringRole
 from pgha.model import metrics
 from pgha.model.cluster import SOCKET_DIR, Node
@@ -70,6 +71,7 @@ def configure(node: Node, exporter: str) -> Commands:
                 address=f"{node.host.address}:{metrics.PORTS[exporter]}",
                 web_config=web_config,
                 queries=QUERIES,
+                seals=SEALS if node.host.is_repository else "",
                 postgresql_socket=SOCKET_DIR,
                 pgbouncer_socket=pgbouncer.SOCKET_DIR,
                 has_transaction_ids=packages.supports(node, Feature.TRANSACTION_IDS),

@@ -1,13 +1,36 @@
 """The earlier states of a repository in a directory, which pgha/agents/seals keeps."""
 
+import json
 import shlex
+from typing import NamedTuple
 
 from pyinfra.api import StringCommand
 from typing_extensions import override
 
+from pgha.agents.seals.status import STATUS, Status
 from pgha.facts import Fact
 
 SCRIPT = "/usr/local/sbin/pgha-seals"
+
+
+class LastPass(NamedTuple):
+    """The result of the last pass, and its age by the clock of the repository host."""
+
+    status: Status
+    seconds: int
+
+
+class SealStatus(Fact[LastPass | None]):
+    """Return the last pass of the sealing, or None if there has been none."""
+
+    @override
+    def command(self) -> StringCommand:
+        return StringCommand(f"[ ! -e {STATUS} ] || {{ date +%s && cat {STATUS} && echo; }}")
+
+    @override
+    def process(self, output: list[str]) -> LastPass:
+        status: Status = json.loads("".join(output[1:]))
+        return LastPass(status, int(output[0]) - status["at"])
 
 
 class SealedView(Fact[str]):

@@ -56,6 +56,9 @@ def test_the_commands_of_the_check_remove_it():
     assert len(commands) == 2
     for command in commands:
         pgha(*command.split())
+    assert "pgha-seals release ID" in " ".join(table.split())
+    deletions = re.findall(r"(?m)^\d+", bed.on("pgbackrest", "pgha-seals list"))
+    bed.on("pgbackrest", f"pgha-seals release {' '.join(deletions)}")
     assert "timelines" not in pgha("check")
 
 

@@ -45,6 +45,8 @@ class Metrics:
             self.set("node_filesystem_size_bytes", host, 1e11, **DISK)
             self.set("node_filesystem_avail_bytes", host, 5e10, **DISK)
             self.set("pgha_disk_in_use", host, 1, mountpoint="/data")
+        for host in (each.name for each in cluster.hosts if each.is_repository):
+            self.set("pgha_seals_pass_timestamp_seconds", host, lambda time: time + BEFORE)
         for host in self.members:
             self.role(host, "primary" if host == self.members[0] else "streaming", -BEFORE)
             self.set("pgha_gate_timestamp_seconds", host, lambda time: time)

@@ -208,6 +208,33 @@ def test_only_the_newest_result_of_the_members_counts(tmp_path: Path) -> None:
     assert run(tmp_path, QUIET | series, {"9d": []}) == ""
 
 
+REPOSITORY = 'cluster="pgha", host="pgbackrest"'
+
+
+@pytest.mark.parametrize(
+    ("up", "last_pass", "vanished", "alerts"),
+    [
+        (1, RUNS, 0, []),
+        (1, RUNS, 2, ["BackupsVanished"]),
+        (1, STOPPED, 0, ["BackupProtectionStopped"]),
+        (1, None, 0, ["BackupProtectionStopped"]),
+        (0, None, 0, ["HostDown"]),
+    ],
+)
+def test_the_alerts_of_the_seals(up, last_pass, vanished, alerts, tmp_path: Path) -> None:
+    series = {f'up{{{REPOSITORY}, job="node"}}': (up, up)}
+    if last_pass:
+        series[f"pgha_seals_pass_timestamp_seconds{{{REPOSITORY}}}"] = last_pass
+        series[f"pgha_seals_vanished{{{REPOSITORY}}}"] = (vanished, vanished)
+    assert run(tmp_path, QUIET | series, {"1d": alerts}) == ""
+
+
+def test_no_alert_waits_for_the_seals_of_an_unprotected_repository(tmp_path: Path) -> None:
+    rules = server.alerts(cluster_with(pgbackrest_unprotected=["main"]))
+    series = QUIET | {f'up{{{REPOSITORY}, job="node"}}': (1, 1)}
+    assert run(tmp_path, series, {"1d": []}, rules=rules) == ""
+
+
 def test_every_alert_says_what_to_do() -> None:
     assert len({rule["alert"] for rule in ALERTS}) == len(ALERTS) >= 25
     for rule in ALERTS:

@@ -78,7 +78,7 @@ Ask = Callable[[Request], Response]
 
 
 def _version(response: Response) -> str:
-    version = response.find(r"^x-(?:amz|ms)-version-id: (.*)")
+    version = response.first(r"^x-(?:amz|ms)-version-id: (.*)")
     return version if response.status.startswith("2") and version != "null" else ""
 
 
@@ -87,7 +87,7 @@ def _newest(stanza: str, probe: Response, ask: Ask) -> Response | None:
     catalog = ask(Request("HEAD", f"backup/{stanza}/backup.info"))
     return max(
         (file for file in (probe, catalog) if file.status == "200"),
-        key=lambda file: parsedate_to_datetime(file.find(r"^last-modified: (.*)")),
+        key=lambda file: parsedate_to_datetime(file.first(r"^last-modified: (.*)")),
         default=None,
     )
 
@@ -103,8 +103,8 @@ def _write_probe(headers: Mapping[str, str], ask: Ask) -> Response:
 def _versions_flaw(bucket: S3, stanza: str, ask: Ask, writes: bool) -> str:
     """Return a flaw if new files get no versions, or if that of PROBE can be deleted."""
     setting = ask(Request("GET", query="versioning="))
-    is_readable = bool(setting.status == "200" and setting.find("<(VersioningConfiguration)"))
-    if is_readable and setting.find(r"<Status>(\w+)") != "Enabled":
+    is_readable = bool(setting.status == "200" and setting.first("<(VersioningConfiguration)"))
+    if is_readable and setting.first(r"<Status>(\w+)") != "Enabled":
         return NO_VERSIONS
     if is_readable and not writes:
         return ""
@@ -137,7 +137,7 @@ def _deletion_flaw(ask: Ask) -> str:
         return DELETES
     if deletion.code != "AccessDenied":
         raise _Doubt(f"could not try to delete a version ({deletion.cause})")
-    if not deletion.find("^server: (MinIO)"):
+    if not deletion.first("^server: (MinIO)"):
         return ""
     # This header removes all versions, and needs only the permission to delete a file.
     forced = ask(Request("DELETE", ABSENT, headers={"x-minio-force-delete": "true"}))
@@ -164,13 +164,13 @@ def _of_lifecycle(bucket: S3, response: Response) -> Protection:
         return Protection(expiry="the keys cannot read when old versions expire")
     path, limits = f"{bucket.path[1:]}/", []
     for rule in map(Response, re.findall(r"(?s)<Rule>.*?</Rule>", response)):
-        prefix = rule.find("<Prefix>([^<]*)")
+        prefix = rule.first("<Prefix>([^<]*)")
         expiration = Response(
-            rule.find("(?s)<NoncurrentVersionExpiration>(.*)</NoncurrentVersionE")
+            rule.first("(?s)<NoncurrentVersionExpiration>(.*)</NoncurrentVersionE")
         )
         is_here = (path.startswith(prefix) or prefix.startswith(path)) and "<Tag>" not in rule
-        if expiration and is_here and rule.find(r"<Status>(\w+)") == "Enabled":
-            limits.append(int(expiration.find(r"<NoncurrentDays>(\d+)") or 0))
+        if expiration and is_here and rule.first(r"<Status>(\w+)") == "Enabled":
+            limits.append(int(expiration.first(r"<NoncurrentDays>(\d+)") or 0))
     if not limits:
         return Protection(expiry="old versions never expire")
     expiry = f"a lifecycle rule removes old versions after {count(min(limits), 'day')}"

@@ -59,17 +59,17 @@ class Request:
 class Response(str):
     """What OpenSSL has printed. No message may quote it, since it may repeat the key."""
 
-    def find(self, pattern: str) -> str:
+    def first(self, pattern: str) -> str:
         match = re.search(pattern, self, re.IGNORECASE | re.MULTILINE)
         return match[1].strip() if match else ""
 
     @property
     def status(self) -> str:
-        return self.find(r"^HTTP/1\.\d (\d+)")
+        return self.first(r"^HTTP/1\.\d (\d+)")
 
     @property
     def code(self) -> str:
-        return self.find(r"<Code>(\w+)</Code>")
+        return self.first(r"<Code>(\w+)</Code>")
 
     @property
     def cause(self) -> str:
@@ -163,13 +163,13 @@ def _azure_headers(
 def has_stanza(bucket: S3Store | AzureStore, response: str, host: str, now: datetime) -> bool:
     """Return whether the response to `listing` has the stanza; raises ClusterError for an error."""
     answer = Response(response)
-    find, status, code = answer.find, answer.status, answer.code
+    first, status, code = answer.first, answer.status, answer.code
     failure = f"{host} could not read {bucket.url}"
-    if status == "200" and find("<(ListBucketResult|EnumerationResults)"):
-        return bool(find(r"(backup\.info)</(?:Key|Name)>"))
+    if status == "200" and first("<(ListBucketResult|EnumerationResults)"):
+        return bool(first(r"(backup\.info)</(?:Key|Name)>"))
     if not status or status >= "500":
         raise _unreachable(bucket, failure, f"HTTP {status} {code}" if status else response)
-    date = find(r"^date: (\w+, \d+ \w+ \d+ [\d:]+ GMT)")
+    date = first(r"^date: (\w+, \d+ \w+ \d+ [\d:]+ GMT)")
     skew = (now - parsedate_to_datetime(date)).total_seconds() if date else 0
     if code == "RequestTimeTooSkewed" or abs(skew) > SKEW_SECONDS:
         raise ClusterError(
@@ -177,7 +177,7 @@ def has_stanza(bucket: S3Store | AzureStore, response: str, host: str, now: date
             "Synchronize the clock that is wrong.",
         )
     if code in REGION_CODES:
-        region = find(r"^x-amz-bucket-region: ([\w-]+)") or find(r"<Region>([\w-]+)<")
+        region = first(r"^x-amz-bucket-region: ([\w-]+)") or first(r"<Region>([\w-]+)<")
         hint = f"Use the region {region} and its endpoint in pgbackrest_bucket."
         raise ClusterError(f"{failure}: the region is wrong", hint if region else SETTINGS_HINT)
     cause, hint = CAUSES.get(code, ("the answer is no listing of a bucket", SETTINGS_HINT))

@@ -1,0 +1,127 @@
+"""An intruder on a database host cannot destroy the backups."""
+
+from collections.abc import Mapping
+from datetime import UTC, datetime
+
+from pgha.facts.pgbackrest import PgbackrestInfo, Repository
+from pgha.facts.seals import LastPass, SealStatus
+from pgha.model.cluster import Cluster, Node
+from pgha.model.secrets import Secrets
+from pgha.model.settings import bucket_protection
+from pgha.model.settings.bucket_protection import BucketRepository, Protection
+from pgha.model.settings.repositories import Posix
+from pgha.model.tasks import command
+from pgha.model.text import count
+from pgha.operations.checks.backups import age
+from pgha.operations.checks.result import CheckResult
+from pgha.operations.pgbackrest import protection, repositories, seals
+from pgha.operations.util.reading import read
+
+Facts = tuple[LastPass | None, Repository | None, Mapping[str, Protection]]
+STALE_SECONDS = 300  # as in the alert BackupProtectionStopped
+BREAK_IN = "If an intruder may have done this, follow docs/break-in.md."
+AS_OF = "A restore with `--as-of TIME` reads the repository as it was before."
+RELEASE = (
+    "On the repository host, `sudo pgha-seals list` shows the files, and"
+    " `sudo pgha-seals release ID` deletes them for good."
+)
+STOPPED = (
+    f"On the repository host, `journalctl -u {seals.SERVICE}` shows why."
+    " A deploy starts the sealing again."
+)
+ADD_ONE = 'For protected backups, see "Add a repository" in docs/backups.md.'
+
+
+def collect(node: Node, secrets: Secrets) -> Facts:
+    """Return the last pass of the sealing, the backups, and what is known about each bucket."""
+    cluster = node.cluster
+    info, buckets = read(PgbackrestInfo, stanza=cluster.stanza), {}
+    for bucket in protection.buckets(cluster):
+        if info and repositories.find_number(cluster, bucket.name) not in info["errors"]:
+            buckets[bucket.name] = protection.examine(node, bucket, secrets, writes=False)
+    return read(SealStatus) if cluster.pgbackrest.sealed else None, info, buckets
+
+
+def evaluate(
+    cluster: Cluster,
+    last: LastPass | None,
+    info: Repository | None,
+    buckets: Mapping[str, Protection],
+) -> CheckResult:
+    """An intruder on a database host cannot destroy the backups, and none has vanished.
+
+    It says how far back each repository is protected. It fails if the sealing of a directory has
+    stopped, if sealed files have vanished before their time, or if a bucket's keys can destroy
+    versions. Vanished files only cause a warning once `--as-of` has read them. It also warns about
+    a bucket that it cannot test, about SFTP, about backups on the database host itself, and about
+    each repository in `pgbackrest_unprotected`.
+    Do: See "Sealed backups" in docs/backups.md, or "Limit the keys" in docs/bucket.md.
+    """
+    results, every = {}, repositories.by_number(cluster)
+    for number, each in every.items():
+        if each.name in cluster.pgbackrest.unprotected:
+            hint = "To protect a repository, remove it from that setting, and deploy."
+            outcome = CheckResult("warning", "not protected: it is in pgbackrest_unprotected", hint)
+        elif isinstance(each, Posix):
+            outcome = _of_directory(cluster, each.name, last)
+        elif isinstance(each, BucketRepository):
+            outcome = _of_bucket(buckets.get(each.name), _oldest_backup(info, number))
+        else:
+            outcome = CheckResult("warning", "not protected: SFTP lets the keys delete", ADD_ONE)
+        results[f"{each.name}: " if len(every) > 1 else ""] = outcome
+    return CheckResult(
+        min((each.status for each in results.values()), key=("failed", "warning", "ok").index),
+        "; ".join(prefix + each.evidence for prefix, each in results.items()),
+        " ".join(dict.fromkeys(each.hint for each in results.values() if each.hint)),
+    )
+
+
+def _of_directory(cluster: Cluster, name: str, last: LastPass | None) -> CheckResult:
+    state = last.status["repositories"].get(name) if last else None
+    if not (last and state):
+        return CheckResult("failed", "not protected: the backups are not sealed", STOPPED)
+    problems, hints = [], []
+    if last.seconds > STALE_SECONDS or state["problem"]:
+        cause = state["problem"] or f"it last ran {age(last.seconds)} ago"
+        problems.append(f"the sealing has stopped: {cause}")
+        hints.append(STOPPED)
+    if unseen := [each["at"] for each in state["vanished"] if not each["seen"]]:
+        problems.append(f"backups or WAL have vanished, first before {_time(min(unseen))}")
+        hints += [BREAK_IN, AS_OF, RELEASE]
+    if problems:
+        return CheckResult("failed", "; ".join(problems), " ".join(hints))
+    since = state["since"]
+    evidence = f"sealed back to {_time(since)}" if since else "no full backup is sealed yet"
+    if state["vanished"]:
+        deletions = count(len(state["vanished"]), "deletion")
+        return CheckResult("warning", f"{evidence}, and keeps the files of {deletions}", RELEASE)
+    if host := next((each.name for each in cluster.backup_hosts if each.is_postgres), ""):
+        evidence += f", but root on the database host {host} can destroy the backups"
+        return CheckResult("warning", evidence, ADD_ONE)
+    if not since:
+        return CheckResult("warning", evidence, f"Run `{command('backup')} full`.")
+    return CheckResult("ok", evidence)
+
+
+def _of_bucket(bucket: Protection | None, since: int | None) -> CheckResult:
+    """Versions are not listed, since there may be millions. Other checks find what is deleted."""
+    if bucket is None:
+        return CheckResult("warning", "could not read the bucket", 'Fix the check "backup" first.')
+    if bucket.flaw:
+        hint = f"{bucket_protection.MANUAL} To accept the risk, set pgbackrest_unprotected."
+        return CheckResult("failed", f"not protected: {bucket.flaw}", hint)
+    if not since:
+        return CheckResult("failed", "the bucket has no full backup", f"{BREAK_IN} {AS_OF}")
+    if bucket.doubt:
+        evidence = f"could not test the protection: {bucket.doubt}"
+        return CheckResult("warning", evidence, bucket_protection.MANUAL)
+    return CheckResult("ok", f"protected back to {_time(since)} by versions, and {bucket.expiry}")
+
+
+def _oldest_backup(info: Repository | None, number: int) -> int | None:
+    backups = [each for each in info["backups"] if each["repository"] == number] if info else []
+    return min((each["stopped"] for each in backups if each["type"] == "full"), default=None)
+
+
+def _time(seconds: int) -> str:
+    return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S} UTC"

@@ -1,0 +1,133 @@
+"""What the check `protection` says about each kind of repository, and what a deploy prints."""
+
+import json
+import re
+from typing import Any
+
+import pytest
+
+from pgha.facts.seals import LastPass, SealStatus
+from pgha.model.settings import bucket_protection
+from pgha.model.settings.bucket_protection import Protection
+from pgha.model.settings.bucket_requests import Request, Response
+from pgha.model.settings.repositories import S3, Azure
+from pgha.operations.checks import protection
+from tests.support.clusters import ELSEWHERE, FIVE_HOSTS, OFFSITE, ROOT, WITH_BUCKET, cluster_with
+from tests.support.results import expect
+
+ALL = ("postgres", "etcd", "haproxy", "pgbackrest")
+NOON = 1772366400
+BACKUPS: Any = {
+    "backups": [
+        {"repository": 2, "type": "full", "stopped": NOON - 7200},
+        {"repository": 1, "type": "full", "stopped": NOON},
+        {"repository": 1, "type": "full", "stopped": NOON + 86400},
+    ]
+}
+SEEN, UNSEEN = {"at": NOON + 60, "seen": True}, {"at": NOON + 120, "seen": False}
+
+
+def last_pass(seconds: int = 20, **changes: object) -> LastPass:
+    main = {"problem": "", "since": NOON, "vanished": [], **changes}
+    status = json.dumps({"at": NOON, "repositories": {"main": main}})
+    return SealStatus().process([str(NOON + seconds), status])
+
+
+@pytest.mark.parametrize(
+    ("last", "status", "evidence", "hint"),
+    [
+        (last_pass(), "ok", "sealed back to 2026-03-01 12:00:00 UTC", ""),
+        (None, "failed", "not sealed", "journalctl -u pgha-seals"),
+        (last_pass(360), "failed", "has stopped: it last ran 6 min ago", "A deploy"),
+        (last_pass(problem="the disk is full"), "failed", "stopped: the disk is full", "A deploy"),
+        (last_pass(vanished=[SEEN, UNSEEN]), "failed", "before 2026-03-01 12:02:00", "--as-of"),
+        (last_pass(problem="x", vanished=[UNSEEN]), "failed", "x; backups or WAL", "break-in.md"),
+        (last_pass(vanished=[SEEN]), "warning", "1 deletion", "pgha-seals release"),
+        (last_pass(since=None), "warning", "no full backup", "pgha backup full"),
+    ],
+)
+def test_a_directory(last: LastPass | None, status: str, evidence: str, hint: str) -> None:
+    outcome = protection.evaluate(cluster_with(), last, BACKUPS, {})
+    expect(outcome, status, evidence)
+    assert hint in outcome.hint
+
+
+@pytest.mark.parametrize(
+    ("settings", "evidence"),
+    [
+        ({"pgbackrest_unprotected": ["main"]}, "not protected: it is in pgbackrest_unprotected"),
+        ({"pgbackrest_repositories": [ELSEWHERE]}, "UTC; elsewhere: not protected"),
+        ({"groups": {**dict.fromkeys(FIVE_HOSTS, ()), "node1": ALL}}, "root on"),
+    ],
+)
+def test_what_is_not_protected_by_design_is_a_warning(settings: Any, evidence: str) -> None:
+    outcome = protection.evaluate(cluster_with(**settings), last_pass(), BACKUPS, {})
+    expect(outcome, "warning", evidence)
+
+
+@pytest.mark.parametrize(
+    ("buckets", "info", "status", "evidence"),
+    [
+        ({"main": Protection(expiry="so")}, BACKUPS, "ok", "back to 2026-03-01 12:00:00 UTC"),
+        ({"main": Protection("a flaw")}, BACKUPS, "failed", "not protected: a flaw"),
+        ({"main": Protection(doubt="a role")}, BACKUPS, "warning", "could not test"),
+        ({"main": Protection()}, {"backups": []}, "failed", "no full backup"),
+        ({}, None, "warning", "could not read"),
+    ],
+)
+def test_a_bucket(buckets: Any, info: Any, status: str, evidence: str) -> None:
+    expect(protection.evaluate(cluster_with(**WITH_BUCKET), None, info, buckets), status, evidence)
+
+
+def test_the_worst_repository_decides() -> None:
+    cluster = cluster_with(pgbackrest_repositories=[OFFSITE, ELSEWHERE])
+    outcome = protection.evaluate(cluster, last_pass(), BACKUPS, {"offsite": Protection("a flaw")})
+    expect(outcome, "failed", "main: sealed", "offsite: not protected: a flaw", "elsewhere: not")
+
+
+def test_a_refusal_has_the_policy_of_the_manual_and_keeps_other_names() -> None:
+    bucket = S3.model_validate(OFFSITE | {"bucket": "acme-backups", "path": "/pgha"})
+    error = bucket_protection.refusal(bucket, "a flaw", ("nas",))
+    (policy,) = re.findall(r"(?s)```json(.*?)```", (ROOT / "docs/bucket.md").read_text())
+    assert json.loads("".join(error.details)) == json.loads(policy)
+    assert 'pgbackrest_unprotected = ["nas", "offsite"]' in error.hint
+
+
+def examine(bucket: S3 | Azure, keys: dict[str, str], **responses: str) -> Protection:
+    """Test a service that answers each method in one way, also to anonymous requests."""
+
+    def send(request: Request, is_anonymous: bool = False) -> Response:
+        return Response(f"HTTP/1.1 {responses[request.method]}")
+
+    return bucket_protection.examine(bucket, keys, "pgha", send, writes=False)
+
+
+def test_a_role_is_not_tested() -> None:
+    assert "role" in examine(S3.model_validate(OFFSITE), {}).doubt
+
+
+def test_a_service_that_validates_before_it_tests_permissions_is_not_refused() -> None:
+    outcome = examine(
+        S3.model_validate(OFFSITE), {"key": "k"},
+        GET="200\n\n<VersioningConfiguration><Status>Enabled</Status>",
+        DELETE="403\n\n<Code>AccessDenied</Code>", PUT="400\n\n<Code>MalformedXML</Code>",
+    )  # fmt: skip
+    assert (outcome.flaw, outcome.doubt) == ("", "")
+
+
+@pytest.mark.parametrize(
+    ("token", "flaw", "doubt"),
+    [
+        ("?sp=rcwdl&sr=c", "", ""),
+        ("sp=rcwdly&sr=c", "the SAS can delete versions", ""),
+        ("sp=rcwdl&ss=b&srt=sco", "the SAS can delete the container", ""),
+        ("si=backups&sr=c", "", "the SAS has its permissions from a stored policy"),
+    ],
+)
+def test_a_sas_of_a_container_with_versions(token: str, flaw: str, doubt: str) -> None:
+    settings = {key: OFFSITE[key] for key in ("name", "path", "retention_days", "full_schedule")}
+    settings |= {"type": "azure", "account": "a", "container": "c", "key_type": "sas"}
+    bucket = Azure.model_validate(settings)
+    head = "200\nLast-Modified: Sun, 01 Mar 2026 12:00:00 GMT\nx-ms-version-id: 2026-03-01T12:00Z"
+    outcome = examine(bucket, {"key": token}, HEAD=head)
+    assert (outcome.flaw, outcome.doubt) == (flaw, doubt)
