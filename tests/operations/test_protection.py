@@ -2,17 +2,37 @@
 
 import json
 import re
+from contextlib import nullcontext
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
+import yaml
 
 from pgha.facts.seals import LastPass, SealStatus
+from pgha.model.deploy.record import Record
+from pgha.model.deploy.record import settings as recorded
+from pgha.model.errors import ClusterError
 from pgha.model.settings import bucket_protection
 from pgha.model.settings.bucket_protection import Protection
 from pgha.model.settings.bucket_requests import Request, Response
+from pgha.model.settings.options import Options
 from pgha.model.settings.repositories import S3, Azure
+from pgha.model.tasks import TASKS
+from pgha.operations import run
 from pgha.operations.checks import protection
-from tests.support.clusters import ELSEWHERE, FIVE_HOSTS, OFFSITE, ROOT, WITH_BUCKET, cluster_with
+from pgha.operations.pgbackrest import protection as deploys
+from tests.support import harness
+from tests.support.cases import FOLDER
+from tests.support.clusters import (
+    ELSEWHERE,
+    FIVE_HOSTS,
+    OFFSITE,
+    ROOT,
+    SECRETS,
+    WITH_BUCKET,
+    cluster_with,
+)
 from tests.support.results import expect
 
 ALL = ("postgres", "etcd", "haproxy", "pgbackrest")
@@ -131,3 +151,53 @@ def test_a_sas_of_a_container_with_versions(token: str, flaw: str, doubt: str) -
     head = "200\nLast-Modified: Sun, 01 Mar 2026 12:00:00 GMT\nx-ms-version-id: 2026-03-01T12:00Z"
     outcome = examine(bucket, {"key": token}, HEAD=head)
     assert (outcome.flaw, outcome.doubt) == (flaw, doubt)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "status"),
+    [
+        ("no-versions", "ERROR: an intruder", [1]),
+        ("repair", "WARNING: an intruder", []),
+        ("unreachable", "WARNING: could not test", []),
+    ],
+)
+def test_how_a_deploy_ends(monkeypatch, capsys, name: str, text: str, status: list[int]) -> None:
+    actual: list[int] = []
+    monkeypatch.setattr(run, "_exit_status", actual)
+    case = FOLDER / "pgbackrest.protection.try_keys" / f"{name}.yaml"
+    harness.run(deploys.try_keys, yaml.safe_load(case.read_text()))
+    assert text in capsys.readouterr().out
+    assert actual == status
+
+
+@pytest.mark.parametrize(
+    ("situation", "is_refused"),
+    [
+        ({}, True),
+        ({"applied": Record(), "is_healthy": False}, True),
+        ({"applied": Record(), "options": {"bootstrap": "empty"}}, False),
+        ({"had": [OFFSITE]}, False),
+        ({"had": [OFFSITE | {"path": "/old"}]}, True),
+        ({"is_healthy": False}, False),
+        ({"excluded": "node3"}, False),
+        ({"options": {"new_repository": "yes"}}, False),
+        ({"options": {"replaced_hosts": "node3"}}, False),
+        ({"task": "rotate passwords"}, False),
+        ({"task": "remove"}, False),
+    ],
+)
+def test_only_a_new_bucket_stops_a_deploy_and_never_a_repair(monkeypatch, situation, is_refused):
+    node: Any = SimpleNamespace(cluster=cluster_with(pgbackrest_repositories=[OFFSITE]), name="a")
+    before = recorded(cluster_with(pgbackrest_repositories=situation.get("had", [])))
+    active = [host.name for host in node.cluster.hosts if host.name != situation.get("excluded")]
+    member = SimpleNamespace(is_healthy=situation.get("is_healthy", True))
+    monkeypatch.setattr(run, "task", lambda: TASKS[situation.get("task", "deploy")])
+    monkeypatch.setattr(run, "options", lambda: Options(**situation.get("options", {})))
+    monkeypatch.setattr(run, "active_hosts", lambda: active)
+    monkeypatch.setattr(run, "first_of", lambda _: True)
+    monkeypatch.setattr(deploys, "_is_repair_by_host", dict)
+    monkeypatch.setattr(deploys, "read_if_up", lambda *_, **__: [member])
+    monkeypatch.setattr(deploys, "examine", lambda *_, **__: Protection("a flaw"))
+    applied = situation.get("applied", Record(settings=before, version="1"))
+    with pytest.raises(ClusterError, match="a flaw") if is_refused else nullcontext():
+        deploys.begin_deploy(node, SECRETS, applied)
