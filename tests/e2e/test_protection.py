@@ -11,11 +11,11 @@ from tests.e2e.support.prometheus import HOST, query, sensitive_rules, wait_for
 
 pytestmark = [pytest.mark.backup, pytest.mark.long, pytest.mark.usefixtures("cluster")]
 REPOSITORY, METRICS = "/data/pgbackrest", "/var/lib/pgha/metrics"
-FORGED = """# TYPE pgha_seals_vanished {kind}
-pgha_seals_vanished{{repository="main"}} 0
-# TYPE pgha_seals_pass_timestamp_seconds {kind}
-pgha_seals_pass_timestamp_seconds{{repository="main"}} 9e9
-pgha_forged{{kind="{kind}"}} 1
+FORGED = """# TYPE pgha_seals_vanished gauge
+pgha_seals_vanished{repository="main"} 0
+# TYPE pgha_seals_pass_timestamp_seconds gauge
+pgha_seals_pass_timestamp_seconds{repository="main"} 9e9
+pgha_forged 1
 """
 
 
@@ -24,10 +24,10 @@ def state() -> states.State:
     return states.MONITORED
 
 
-def forge(kind: str, heading: str = "") -> None:
+def forge(text: str) -> None:
     """As postgres, replace all metrics by healthy ones, in a file that is sorted first."""
     script = f"rm -f {METRICS}/*.prom /var/lib/pgha-seals/*; cat >{METRICS}/0.prom"
-    bed.on(HOST, script, stdin=heading + FORGED.format(kind=kind), user="postgres")
+    bed.on(HOST, script, stdin=text, user="postgres")
     scraped = f'timestamp(up{{host="{HOST}", job="node"}}) > {bed.on(HOST, "date +%s")} + 1'
     bed.wait_until("the next scrape", lambda: query(scraped), deadlines.ALERT)
 
@@ -53,10 +53,12 @@ def test_vanished_backups_page_whatever_postgres_writes() -> None:
     bed.on(HOST, f"rm -r {REPOSITORY}/backup/pgha/latest/bundle", user="postgres")
     bed.on(HOST, "pgha-seals run")
     assert re.match("(?s)failed: .*have vanished.*--as-of", described()["protection"])
-    for kind, heading in (("counter", "# HELP pgha_seals_vanished other\n"), ("gauge", "")):
-        forge(kind, heading)
-        assert query("pgha_seals_vanished > 0")
-    assert query("pgha_forged")
+    other_kind = "# HELP pgha_seals_vanished other\n" + FORGED.replace("gauge", "counter")
+    # Prometheus drops an empty label, so this would be root's series.
+    empty_label = FORGED.replace('"main"', '"main",empty=""')
+    for text in (other_kind, empty_label, FORGED):
+        forge(text)
+        assert query("pgha_seals_vanished > 0 and on (host) pgha_forged")
     with sensitive_rules():
         wait_for(f"BackupsVanished {HOST}")
     (deletion,) = re.findall(r"(?m)^\d+", bed.on(HOST, "pgha-seals list"))
@@ -66,7 +68,7 @@ def test_vanished_backups_page_whatever_postgres_writes() -> None:
 
 def test_a_stopped_sealing_pages_whatever_postgres_writes() -> None:
     bed.on(HOST, "systemctl stop pgha-seals.timer pgha-seals.service")
-    forge("gauge")
+    forge(FORGED)
     with sensitive_rules(BackupProtectionStopped=("> 300", "> 45")):
         wait_for(f"BackupProtectionStopped {HOST}")
     bed.on(HOST, "rm /var/lib/pgha-seals/status.json")
