@@ -35,7 +35,7 @@ def protection() -> str:
 
 def test_a_new_cluster_is_refused_and_works_with_the_printed_policy() -> None:
     SHOP.add_keys("main", UNLIMITED)
-    assert PROBLEM in SHOP.refused("pgha deploy --preview")
+    assert PROBLEM in SHOP.refused("pgha plan")
     refusal = SHOP.refused("pgha deploy -y")
     assert PROBLEM in refusal
     assert 'pgbackrest_unprotected = ["main"]' in refusal
