@@ -4,8 +4,7 @@
     pyinfra inventory.py deploy.py --limit haproxy
     pyinfra inventory.py deploy.py --data phases=etcd,patroni
 
-A rotation is a deploy with new secrets: day2/rotate_passwords.py and day2/rotate_certificates.py
-run this file.
+A rotation is a deploy with new secrets: the scripts day2/rotate_*.py run this file.
 
 Keep each call on a line of its own: pyinfra identifies operations by the lines that call them.
 `run.begin_phase` comes first in each condition: it also makes all hosts wait for each other.

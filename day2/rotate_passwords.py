@@ -4,11 +4,10 @@
     pyinfra inventory.py day2/rotate_passwords.py -y --data secrets=replication,app
 
 This is a deploy with new passwords. The passphrase of the backups and the CA do not change:
-pgBackRest cannot change the passphrase of a repository, and day2/rotate_certificates.py rotates the
-CA. If the secrets come from a command, change them there first; this run deploys what the command
-prints. Give the application its new password yourself: new sessions need it as soon as this run has
-set it. Existing sessions continue, but pooled ones can fail when they need another connection to
-PostgreSQL.
+day2/rotate_passphrase.py and day2/rotate_certificates.py rotate them. If the secrets come from a
+command, change them there first; this run deploys what the command prints. Give the application its
+new password yourself: new sessions need it as soon as this run has set it. Existing sessions
+continue, but pooled ones can fail when they need another connection to PostgreSQL.
 
 Why this cannot lock anybody out, even if the run is interrupted: the secrets file has the new
 passwords before any host does, and no step needs an old password. PostgreSQL takes passwords over

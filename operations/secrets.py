@@ -8,18 +8,21 @@ from pathlib import Path
 from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 
+from pgha.facts.footprint import MatchingPaths
 from pgha.model import secrets as secret_values
 from pgha.model import sites
 from pgha.model.cluster import Node
 from pgha.model.deploy.record import Record
 from pgha.model.errors import ClusterError
-from pgha.model.secrets import Secrets, ca_rotation, git, store
+from pgha.model.secrets import Secrets, ca_rotation, git, overlays, store
 from pgha.model.secrets.store import Source
+from pgha.model.settings.repositories import MAIN
 from pgha.model.tasks import command
 from pgha.model.tls import CertificateAuthority, client_certificate, new_ca, utc_now
 from pgha.operations import Commands, failed_hosts, operation, record, run
 from pgha.operations.util import other_site
 from pgha.operations.util.errors import report_errors
+from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import once, per_run
 from pgha.operations.util.screen import say, tell
 
@@ -75,11 +78,30 @@ def secrets_to_deploy() -> list[Secrets]:
     shared = _with_shared_passwords(current) if roles else current
     if passwords == "all":  # otherwise, a deleted role would return with a stolen password
         roles += tuple(name for name in current.roles if name not in run.cluster().postgresql.roles)
+    if options.new_passphrase:
+        shared = _with_new_passphrases(shared)
     steps = secret_values.to_deploy(shared, roles, passwords, options.ca, _new_ca)
     if is_writable:
         return steps
     _refuse_changes(current, steps[0])
     return [current]
+
+
+def _with_new_passphrases(current: Secrets) -> Secrets:
+    """Return the secrets with new passphrases, unless the last rotation is not complete."""
+    cluster, number = run.cluster(), current.passphrase_number(MAIN)
+    hint = 'See "Rotate the passphrase" in docs/secrets.md.'
+    if cluster.other:
+        raise ClusterError("cannot rotate the passphrase of a cluster with two sites", hint)
+    if not secrets_source().is_writable:
+        raise ClusterError("cannot store a new passphrase without secrets_store_command", hint)
+    mark = [overlays.completed(number)]
+    marks = (read(MatchingPaths, h.name, patterns=mark) for h in cluster.backup_hosts)
+    if number > 1 and not any(marks):
+        run.report(f"\nPassphrase {number} is from an interrupted run. This one has created none.")
+        return current
+    names = [repository.name for repository in cluster.pgbackrest.all_repositories]
+    return secret_values.rotate_passphrases(current, names)
 
 
 def _other_site() -> other_site.Folder | None:

@@ -10,6 +10,7 @@ from pgha.operations.pgbackrest import (
     hosts,
     inspection,
     move,
+    passphrases,
     place,
     repositories,
     restore_test,
@@ -22,6 +23,8 @@ from pgha.operations.util import selinux
 def configure(node: Node, secrets: Secrets) -> None:
     """Configure pgBackRest before PostgreSQL first starts, so that no WAL is left out."""
     site.configure(node=node, secrets=secrets)
+    if node.takes_backups and secrets.former_passphrases:
+        passphrases.configure(node=node, secrets=secrets)
     is_sharing = not node.cluster.has_repository_host
     if is_sharing:
         hosts.configure_sharing(node=node, secrets=secrets)
@@ -49,9 +52,11 @@ def start_backups(node: Node, secrets: Secrets, primary: str = "") -> None:
 
     + primary: its name, if other members may be stopped
     """
+    clones.deploy_readers(node, secrets)  # first, since a former passphrase gets no more WAL
     if place.is_here(node, primary):
-        hosts.create_stanza(node=node)
-    clones.deploy_readers(node, secrets)
+        hosts.create_stanza(node=node, has_former_passphrase=bool(secrets.former_passphrases))
     inspection.install(node=node)
     restore_test.install(node=node)
     restore_test.install_timers(node=node, secrets=secrets)
+    if secrets.former_passphrases:
+        passphrases.schedule_removal(node=node, secrets=secrets)

@@ -6,7 +6,7 @@ from pyinfra.api import QuoteString, StringCommand
 from pgha.facts.as_owner import AS_OWNER
 from pgha.model.cluster import Node
 from pgha.operations import Commands, operation
-from pgha.operations.pgbackrest import claim, clones, repositories, seals, turns
+from pgha.operations.pgbackrest import claim, clones, passphrases, repositories, seals, turns
 from pgha.operations.pgbackrest.repositories import KEYS, RESTORE_TEST_CONFIG, UNITS
 from pgha.operations.util import files
 from pgha.operations.util.screen import say
@@ -32,6 +32,7 @@ def retire(node: Node) -> Commands:
         f" rm -rf {repositories.REPEAT_UNIT_FILE} {repositories.MARKS}"
     )
     yield clones.REMOVE_READERS
+    yield StringCommand(passphrases.REMOVE)
     yield StringCommand(seals.REMOVE)
     yield StringCommand(
         f"{AS_OWNER}as_owner sh -c 'rm -f \"$0\"/pgha_check_*.prom'",

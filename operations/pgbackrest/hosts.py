@@ -30,7 +30,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.secrets import Secrets
 from pgha.model.tls import CA_FILE, PATRONI_CURL, ServiceIdentity
 from pgha.operations import Commands, operation, run
-from pgha.operations.pgbackrest import claim, repositories, seals, site, turns
+from pgha.operations.pgbackrest import claim, passphrases, repositories, seals, site, turns
 from pgha.operations.pgbackrest.repositories import BACKUP, KEEP_RESERVE, UNITS, private
 from pgha.operations.util import failures, files, programs, services, units
 from pgha.operations.util.errors import refuse_or_skip
@@ -134,6 +134,7 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
         "pgbackrest/pgha-backup.j2", node, keep_reserve=KEEP_RESERVE, seals_status=SEALS_STATUS
     )
     config = repository_config(node, secrets)
+    tested = replace(private(CONFIG, config), check=f"{TEST_REPOSITORIES} {{}}")
     desired: list[File | Directory] = [
         *(_directory(path) for path in repositories.local_directories(cluster)),
         _directory("/var/log/pgbackrest"),
@@ -142,7 +143,7 @@ def configure_repository_host(node: Node, secrets: Secrets) -> Commands:
         File(TEST_REPOSITORIES, _test_script(cluster), mode="755"),
         *keys,
         # The test needs the keys. If it fails, no unit of a new repository is left behind.
-        replace(private(CONFIG, config), check=f"{TEST_REPOSITORIES} {{}}"),
+        passphrases.switching(tested, secrets),
         *repositories.repeat_files(),
         *backup_units,
         *_server_unit(node),
@@ -195,7 +196,7 @@ def _test_script(cluster: Cluster) -> str:
 
 
 @operation("Create the stanza and the first backup")
-def create_stanza(node: Node) -> Commands:
+def create_stanza(node: Node, has_former_passphrase: bool = False) -> Commands:
     """Create or upgrade the stanza, and take a full backup to each repository without one."""
     cluster = node.cluster
     info = read(PgbackrestInfo, stanza=cluster.stanza)
@@ -203,8 +204,8 @@ def create_stanza(node: Node) -> Commands:
     if info is None:
         refuse_or_skip("could not read the backups", hint)
         return
-    if run.options().bootstrap and cluster.pgbackrest.bucket:
-        host.noop("the empty cluster leaves the bucket unchanged until the restore")
+    if run.options().bootstrap and (cluster.pgbackrest.bucket or has_former_passphrase):
+        host.noop("the empty cluster leaves the backups unchanged until the restore")
         return
     if info["errors"]:
         _skip_unreadable(cluster, info, hint)
@@ -300,7 +301,10 @@ def _archive_command(node: Node, secrets: Secrets) -> list[File | Directory]:
             config = _database_config(node, secrets, [number], spool, lock)
             path = push_configs(node.cluster)[number - 1]
             mode = "600" if node.takes_backups else "640"  # see `private`
-            desired += [_directory(spool), File(path, config, "postgres", "postgres", mode)]
+            file = File(path, config, "postgres", "postgres", mode)
+            if node.takes_backups:
+                file = passphrases.switching(file, secrets)
+            desired += [_directory(spool), file]
     mark = files.render(
         "pgbackrest/pgha-mark-received.j2",
         bin=re.sub(r"\d+", "$(cat PG_VERSION)", node.platform.postgresql_bin),  # for upgrades

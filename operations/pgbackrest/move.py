@@ -5,10 +5,10 @@ from pyinfra.api import StringCommand
 
 from pgha.facts.bucket import ConfiguredBuckets
 from pgha.model.cluster import Node
-from pgha.model.secrets import Secrets
+from pgha.model.secrets import Secrets, passphrase_folder
 from pgha.model.settings.repositories import MAIN
 from pgha.operations import Commands, operation, run
-from pgha.operations.pgbackrest import hosts, rclone, repositories, seals
+from pgha.operations.pgbackrest import hosts, passphrases, rclone, repositories, seals
 from pgha.operations.pgbackrest.repositories import private
 from pgha.operations.util import files, units
 from pgha.operations.util.errors import readable
@@ -35,7 +35,8 @@ def to_bucket(node: Node, secrets: Secrets) -> Commands:
         "pgbackrest/pgha-move-backups.j2", cluster=cluster, config=hosts.CONFIG, service=service,
         next_config=NEXT_CONFIG, rclone=rclone.command(bucket), rclone_config=rclone.CONFIG,
         target=rclone.path(bucket), listing_test=repositories.listing_test(cluster, NEXT_CONFIG),
-        stop_sealing=seals.STOP,
+        stop_sealing=seals.STOP, switch=passphrases.SWITCH,
+        folders=[f"{passphrase_folder(number)}/" for number in secrets.passphrases(MAIN)],
     )  # fmt: skip
     yield from files.write([
         *hosts.key_files(cluster, secrets),

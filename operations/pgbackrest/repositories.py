@@ -110,6 +110,7 @@ def access(store: Store, secrets: Secrets, name: str, folder: str = KEYS) -> dic
     """
     return {
         **store.options(),
+        "path": store.path + secrets.folder(name),
         **{option: secrets.key(name, key).strip() for key, option in store.keys.items()},
         **{option: f"{folder}/{name}.{key}" for key, option in store.key_files.items()},
         "cipher-type": "aes-256-cbc",

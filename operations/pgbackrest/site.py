@@ -55,7 +55,8 @@ def _desired_files(node: Node, secrets: Secrets) -> list[File]:
             server_config=SERVER_CONFIG, **values,
         )  # fmt: skip
 
-    server = render("site-server.conf", passphrase=secrets.passphrase(MAIN))
+    folder, passphrase = secrets.folder(MAIN), secrets.passphrase(MAIN)
+    server = render("site-server.conf", folder=folder, passphrase=passphrase)
     desired = [File(SERVER_CONFIG, server, "postgres", "postgres", "600")]
     workers = cluster.pgbackrest.workers(node.cores)
     if node.is_postgres and cluster.other and (bucket := cluster.other.pgbackrest.bucket):

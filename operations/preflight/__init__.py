@@ -178,6 +178,8 @@ def _refuse_missing_members(node: Node) -> None:
         return
     status = read(PatroniStatus, urls=node.cluster.rest_urls) if members else None
     action = "rotate the CA" if has_new_ca else "rotate passwords"
+    if run.options().new_passphrase:
+        action = "rotate the passphrase"
     safety.require_healthy(status or [], action, None if has_new_ca else active)
 
 

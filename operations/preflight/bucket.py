@@ -8,7 +8,7 @@ from pgha.facts.bucket import ConfiguredBuckets, HttpsResponse
 from pgha.model.cluster import Cluster, Node
 from pgha.model.deploy.record import Record
 from pgha.model.errors import ClusterError
-from pgha.model.secrets import Secrets
+from pgha.model.secrets import Secrets, passphrase_folder
 from pgha.model.settings import bucket_requests
 from pgha.model.settings.repositories import MAIN
 from pgha.model.settings.stores import AnyBucket, AzureStore, Bucket, GcsStore, S3Store
@@ -34,7 +34,11 @@ def refuse(node: Node, secrets: Secrets, applied: Record) -> None:
     if not bucket or isinstance(bucket, GcsStore) or not bucket.keys:
         return
     try:
-        has_stanza = _has_stanza(node, bucket, secrets)
+        # The cluster may have been lost before the first backup with its last passphrase.
+        for number in sorted(secrets.passphrases(MAIN), reverse=True):
+            folder = bucket.model_copy(update={"path": bucket.path + passphrase_folder(number)})
+            if has_stanza := _has_stanza(node, folder, secrets):
+                break
     except bucket_requests.Unreachable as error:
         if is_changed:
             raise

@@ -30,6 +30,7 @@ from pgha.model.safety import promotable
 from pgha.model.text import count, printable, size
 from pgha.operations import preflight, run, sessions
 from pgha.operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
+from pgha.operations.procedures.restore import passphrases
 from pgha.operations.procedures.restore.source import (
     BackupSource,
     archive_now,
@@ -83,6 +84,7 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
     if catalog and archive.chosen not in (0, archive.in_use or archive.newest_timeline):
         catalog = []
         notes.append("on this timeline, some tables have only the number of their file")
+    notes += passphrases.not_searched(source, backups, question.since)
     history = pitr.timeline_history(archive, archive.timeline)
     request = Request(
         pgbackrest=[

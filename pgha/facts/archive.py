@@ -10,6 +10,7 @@ from typing_extensions import override
 from pgha.agents.common.wal import SEGMENT_BYTES
 from pgha.facts import Fact
 from pgha.model.postgres import session
+from pgha.model.secrets import overlays
 
 # Two statements, because only before the switch is the name of the ending segment known.
 WRITE = "select pg_walfile_name(pg_logical_emit_message(true, 'pgha', 'check'))"
@@ -46,11 +47,17 @@ class SwitchedWal(Fact[str | None]):
 IO_TIMEOUT = "--io-timeout=5"
 
 
-def past_option(repository: int, as_of: str, view: str) -> str:
+def past_option(repository: int, as_of: str, view: str, overlay: str = "") -> str:
     """Return the option that reads the view of a directory, or a bucket as of a time; or ""."""
     if view:
-        return f"--repo{repository}-path={view}"
+        return f"--repo{repository}-path={view}{overlays.folder(overlay)}"
     return f"--repo-target-time={as_of}" if as_of else ""
+
+
+def config_option(config: str) -> str:
+    """Return the option for a configuration file or an overlay, and a blank; or ""."""
+    name = "config-include-path" if config.endswith(overlays.SUFFIX) else "config"
+    return f"--{name}={shlex.quote(config)} " if config else ""
 
 
 def pgbackrest(repository: int = 1, config: str = "", past: str = "") -> str:
@@ -58,7 +65,7 @@ def pgbackrest(repository: int = 1, config: str = "", past: str = "") -> str:
 
     + past: from `past_option`
     """
-    option = f"--config={shlex.quote(config)} " if config else ""
+    option = config_option(config)
     option += f"{shlex.quote(past)} " if past else ""
     options = f"{option}--repo={repository} {IO_TIMEOUT} --log-level-console=off"
     return f"runuser -u postgres -- pgbackrest {options} --stanza"

@@ -124,6 +124,8 @@ TASKS = {task.name: task for task in (
          runs_in=USUAL | OUTAGES, backup="plans"),
     Task("rotate passwords", "day2/rotate_passwords.py", f"secrets {DEPLOYS}", "secrets",
          may_exclude=True, runs_in=USUAL | PAUSED, backup="plans"),
+    Task("rotate passphrase", "day2/rotate_passphrase.py", f"new_passphrase {DEPLOYS}",
+         runs_in=USUAL | PAUSED, backup="waits"),
     Task("rotate certificates", "day2/rotate_certificates.py", DEPLOYS,
          needs=(), is_partial=True, runs_in=ANY, backup="plans"),
     Task("rotate ca", "day2/rotate_certificates.py", DEPLOYS, "ca", when="ca",

@@ -63,7 +63,7 @@ def test_changes_only_the_selected_passwords(secrets_file: Path) -> None:
 
 def test_refuses_secrets_that_cannot_be_rotated(secrets_file: Path) -> None:
     run = rotate("--data", "secrets=backup_cipher", secrets=secrets_file)
-    assert "pgBackRest cannot change" in refused(run)
+    assert "rotate_passphrase.py rotates it" in refused(run)
     assert read_file(secrets_file) == SECRETS
 
 
@@ -85,7 +85,7 @@ def test_refuses_while_a_member_is_down(secrets_file: Path) -> None:
 
 def test_refuses_to_deploy_new_passwords_to_some_services_only(secrets_file: Path) -> None:
     text = refused(rotate("--data", "phases=etcd", secrets=secrets_file))
-    assert "cannot rotate passwords or the CA in a run with phases=" in text
+    assert "cannot rotate secrets in a run with phases=" in text
     assert read_file(secrets_file) == SECRETS
 
 

@@ -2,6 +2,7 @@
 
 import runpy
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
@@ -106,6 +107,9 @@ _STEPS = accumulate(
     [PREPARED, ca_rotation.replaced(PREPARED), OTHER_CA], Secrets.with_ca, initial=SECRETS
 )
 STAGES = dict(zip(["settled", "prepared", "replaced", "finished"], _STEPS, strict=True))
+ROTATED = replace(
+    SECRETS, former_passphrases={"main": {1: "the-first-passphrase", 2: "the-second-passphrase"}}
+)
 # A value that removes a setting.
 REMOVED = object()
 

@@ -63,7 +63,7 @@ from pgha.operations.util import files as config_files
 from pgha.operations.util.files import Directory, File
 from pgha.operations.util.reading import forget
 from tests.support import fact_values
-from tests.support.clusters import DEFAULTS, SECRETS, STAGES, cluster_with
+from tests.support.clusters import DEFAULTS, ROTATED, SECRETS, STAGES, cluster_with
 from tests.support.sessions import shortened
 
 PLATFORMS = {
@@ -261,7 +261,7 @@ def _arguments(
         values["plan"] = fact_values.MAJOR_PLAN
         values["step"] = HostStep(case.get("host", "node1"), **given.get("step", {}))
     for name in {"secrets", "old", "new"} & given.keys():
-        values[name] = STAGES[given[name]]
+        values[name] = (STAGES | {"rotated": ROTATED})[given[name]]
     if "member" in given and not is_upgrade:
         values["member"] = cluster.host(given["member"])
     if "peers" in given:

@@ -113,6 +113,7 @@ USES = {
     "reconnect": Use("reconnect app"),
     "deploy": Use("deploy -y"),
     "rotate passwords": Use("rotate passwords app"),
+    "rotate passphrase": Use("rotate passphrase"),
     "rotate certificates": Use("rotate certificates", misses_hosts=True),
     "rotate ca": Use("rotate ca prepare"),
     "switchover": Use("switchover"),

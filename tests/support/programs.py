@@ -90,6 +90,7 @@ PROGRAMS = {
     "export-monitoring": _prints("fact HostIdentity", "sh: 1: Cannot fork"),
     "deploy": APT,
     "rotate passwords": _prints("psql.*ON_ERROR_STOP", f"ERROR:  could not extend file: {FULL}"),
+    "rotate passphrase": _prints("pgha-switch-passphrase", f"install: error writing: {FULL}"),
     "rotate certificates": KEY,
     "rotate ca": KEY,
     "switchover": _prints("curl.*--config -", "curl: (28) Operation timed out", 0),

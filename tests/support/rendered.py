@@ -24,7 +24,7 @@ from pgha.operations.monitoring import exporters, own_metrics, server
 from pgha.operations.packages import updates
 from pgha.operations.patroni import early_failover, failover_slots, site
 from pgha.operations.patroni import members as patroni
-from pgha.operations.pgbackrest import clones, inspection, move, restore_test, seals
+from pgha.operations.pgbackrest import clones, inspection, move, passphrases, restore_test, seals
 from pgha.operations.pgbackrest import hosts as pgbackrest
 from pgha.operations.pgbackrest import site as site_backups
 from pgha.operations.procedures.adopt import steps
@@ -129,6 +129,7 @@ def written(platform: str, transport: str = "ssh") -> dict[tuple[str, str], str]
         outcome = harness.run(operation, with_virtual_ip)
         contents |= {("haproxy", path): text for path, text in outcome.files.items()}
     contents |= _monitoring(platform) | _upgrades(platform) | _sites(platform) | _bucket(platform)
+    contents |= {("pgbackrest", path): text for path, text in rotated().items() if text}
     adopted = Node(adoption.CLUSTER, adoption.CLUSTER.host("node1"), adoption.PLATFORM)
     part = steps.Adoption("primary", adoption.running(), has_begun=False)
     contents["node1", ADOPT_SCRIPT] = steps.script(adopted, part)
@@ -152,6 +153,14 @@ def repository_host() -> dict[str, str]:
     case = {"host": "pgbackrest", "facts": BARE}
     outcomes = (harness.run(each, case) for each in OPERATIONS["pgbackrest"][1:])
     return {path: text for outcome in outcomes for path, text in outcome.files.items()}
+
+
+def rotated(**settings: Any) -> dict[str, str]:
+    """Return the files that a repository host gets with its third passphrase, by path."""
+    facts, arguments = BARE | {"MatchingPaths": []}, {"secrets": "rotated"}
+    case = {"host": "pgbackrest", "cluster": settings, "facts": facts, "arguments": arguments}
+    operations = (passphrases.configure, passphrases.schedule_removal)
+    return {p: text for each in operations for p, text in harness.run(each, case).files.items()}
 
 
 def _monitoring(platform: str) -> dict[tuple[str, str], str]:

@@ -285,7 +285,7 @@ class Simulation:
 
         return ComponentState(paths={}, units={unit: state(unit) for unit in units})
 
-    def MatchingPaths(self, host: str, patterns: list[str], managed: list[str]) -> list[str]:
+    def MatchingPaths(self, host: str, patterns: list[str], managed: Any = ()) -> list[str]:
         is_replica, paths = host != self.primary, (*patterns, *managed)
         return [p for p in paths if "*" not in p and (is_replica or "standby.signal" not in p)]
 

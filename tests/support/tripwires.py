@@ -66,6 +66,7 @@ MEMBER_STEPS = [
     ("reboot", f"pgha reboot {_REPLICA} -y"),
     ("drill", "pgha drill postmaster-killed --confirm paris"),
     ("rotate passwords", "pgha rotate passwords -y"),
+    ("rotate passphrase", "pgha rotate passphrase -y"),
     ("rotate certificates", "pgha rotate certificates -y"),
     ("rotate ca", "pgha rotate ca prepare -y && pgha rotate ca replace -y && pgha check"),
     ("failover", "pgha failover --confirm paris"),

@@ -26,6 +26,7 @@ def directory(tmp_path: Path) -> Path:
         "pgbackrest": f"""#!/bin/sh
 echo "$*" >>{tmp_path}/calls
 case $* in *--repo=2*) echo 'unable to connect' >&2; exit 49 ;; esac
+case $* in *=/rotated/passphrase-[23]\\ *) echo archive.info ;; esac
 case $* in *repo-get*) grep -qE '/second|pass=one' "${{1#*=}}" || exit 95 ;; esac
 """,
     }.items():
@@ -65,6 +66,14 @@ def test_a_new_passphrase_needs_a_new_path(directory: Path) -> None:
     new = MAIN.replace("=one", "=two")
     assert "main has another passphrase" in run(directory, new, old=MAIN).stderr
     assert run(directory, new.replace("/backups", "/second"), old=MAIN).returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("folder", "status"), [("", 1), ("/passphrase-2", 1), ("/passphrase-3", 0)]
+)
+def test_empty_hosts_refuse_a_former_passphrase(directory: Path, folder: str, status: int) -> None:
+    done = run(directory, MAIN.replace("/data/backups", f"/rotated{folder}"))
+    assert (done.returncode, "these secrets are outdated" in done.stderr) == (status, bool(status))
 
 
 def test_a_known_repository_may_be_down(directory: Path) -> None:

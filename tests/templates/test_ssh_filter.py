@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from pgha.model.secrets import overlays
 from pgha.operations.util import files
 
 # The calls that pgBackRest 2.60 sends.
@@ -57,6 +58,8 @@ def request(script: Path, role: str, command: str | None) -> tuple[int, str]:
         *(("repository", f"{REPOSITORY} {name}:remote") for name in
           ("backup", "check", "stanza-create", "stanza-upgrade", "stanza-delete")),
         ("database", f"{DATABASE} --repo1-path={VIEWS}/1800000000 restore:remote"),
+        ("database", f"{DATABASE} --repo1-path={VIEWS}/1800000000/passphrase-2 restore:remote"),
+        ("database", f"{DATABASE} --config-include-path={overlays.path('main', 1)} restore:remote"),
         ("database", f"/usr/bin/{DATABASE} --archive-async archive-push:remote"),
         ("database", f"{DATABASE} --buffer-size=1MiB --io-timeout=2m restore:remote"),
         ("database", f"{DATABASE} --no-log-timestamp --no-sck-keep-alive check:remote"),
@@ -101,6 +104,8 @@ def test_readers_calls_use_the_readers_configuration(script: Path) -> None:
           ("--config=/tmp/x", "--config-path=/tmp", "--config-include-path=/tmp",
            "--cmd-ssh=/tmp/x", "--repo1-path=/tmp", "--repo2-path=/tmp", "--log-path=/tmp",
            "--lock-path=/tmp", "--lock=/tmp/x", "--lock=../../x", "--spool-path=/tmp",
+           f"--config-include-path={overlays.DIRECTORY}/../../../tmp/x.d",
+           "--repo1-path=/tmp/passphrase-2", f"--repo1-path={VIEWS}/1800000000/passphrase-2/..",
            "--no-config", "--pg2-host-cmd=/tmp/x", "--", "-",
            "--stanza=shop", "--stanza=shop-22", "-x")),
         *(("database", f"{DATABASE} info:remote{more}") for more in

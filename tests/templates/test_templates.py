@@ -136,6 +136,7 @@ SECRETS_IN: dict[Any, set[str]] = {
         "offsite.key_secret",
         "elsewhere.passphrase",
     },
+    "/etc/pgha/pgbackrest-passphrases/main-3.d/overlay.conf": {"backup_cipher"},
     "/usr/local/sbin/pgha-turn": {"etcd_patroni"},
     ("pgbackrest", "/etc/pgha/pgbackrest-reader.conf"): {"backup_cipher"},
 }

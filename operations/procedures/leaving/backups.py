@@ -12,16 +12,17 @@ from pgha.model.errors import ClusterError
 from pgha.model.settings.repositories import Posix
 from pgha.model.tasks import option
 from pgha.operations import Commands, operation, run
-from pgha.operations.pgbackrest import claim, hosts, place, repositories, seals
+from pgha.operations.pgbackrest import claim, hosts, passphrases, place, repositories, seals
 from pgha.operations.procedures.leaving import traces
 from pgha.operations.procedures.leaving.services import remove_command, rmdir_command
 from pgha.operations.procedures.restore.plan import stamp
 
+KINDS = ("archive", "backup", "passphrase-*/archive", "passphrase-*/backup")
 # Runs in a repository, with the stanza and the new directory as arguments.
 MOVE = (
-    'cd "$3" && for kind in archive backup; do [ -e "$kind/$1" ] || continue;'
+    f'cd "$3" && for kind in {" ".join(KINDS)}; do [ -e "$kind/$1" ] || continue;'
     ' mkdir -p -m 750 "$2" "$2/$kind" && mv "$kind/$1" "$2/$kind/" || exit 1;'
-    ' rmdir "$kind" 2>/dev/null; done; true'
+    ' rmdir -p "$kind" 2>/dev/null; done; true'
 )
 # Runs as root, with a repository as its argument. Neither find nor rm follows a link below it.
 DELETE_SEALS = (
@@ -37,7 +38,7 @@ def elsewhere(cluster: Cluster) -> dict[int, str]:
 
 
 def _patterns(cluster: Cluster, directory: str) -> list[str]:
-    return [f"{directory}/{kind}/{cluster.stanza}" for kind in ("archive", "backup")]
+    return [f"{directory}/{kind}/{cluster.stanza}" for kind in KINDS]
 
 
 @operation("Set the backups aside")
@@ -55,8 +56,8 @@ def set_aside(node: Node) -> Commands:
             yield StringCommand(f"{AS_OWNER}as_owner sh -c", *map(QuoteString, words))
         else:
             host.noop(f"{directory} has no backups")
-        kept = traces.matching([f"{directory}/destroyed-*Z/backup"]) if state.is_executing else []
-        for path in kept:
+        kept = [f"{directory}/destroyed-*Z/{kind}" for kind in KINDS if kind.endswith("backup")]
+        for path in traces.matching(kept) if state.is_executing else []:
             run.report(f"The backups stay in {path.removesuffix('/backup')} on {node.name}.")
 
 
@@ -71,6 +72,8 @@ def delete(node: Node) -> Commands:
                 f"could not verify that no other cluster uses {cluster.pgbackrest.location}",
                 f"Run `pgha pgbackrest info` to see why, or leave {option('delete_backups')} out.",
             )
+        if traces.matching([passphrases.EXPIRE]):
+            yield StringCommand(passphrases.EXPIRE, "all")
         yield hosts.pgbackrest_command(cluster, "stop --force")
         for number in others:
             yield hosts.pgbackrest_command(cluster, f"--repo={number} --force stanza-delete")

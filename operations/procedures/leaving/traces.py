@@ -12,13 +12,14 @@ from pgha.facts.footprint import MatchingPaths
 from pgha.model.cluster import ETCDCTL, Node
 from pgha.model.procedures import adopt
 from pgha.model.procedures.upgrade import major
+from pgha.model.secrets import overlays
 from pgha.model.tls import DIRECTORY
 from pgha.operations import findings, haproxy, keepalived, pgbouncer, system
 from pgha.operations.migrations import old_programs
 from pgha.operations.monitoring import server as prometheus
 from pgha.operations.packages import apt
 from pgha.operations.patroni import early_failover, failover_slots, site
-from pgha.operations.pgbackrest import claim, clones, hosts, repositories, seals, turns
+from pgha.operations.pgbackrest import claim, clones, hosts, passphrases, repositories, seals, turns
 from pgha.operations.pgbackrest.repositories import UNITS
 from pgha.operations.util.errors import readable
 from pgha.operations.util.programs import LIBRARY
@@ -66,14 +67,7 @@ def of(node: Node) -> dict[str, Traces]:
              pgbouncer.AUTH_FILE),
             (f"{DIRECTORY}/pgbouncer", *haproxy.SCRIPTS, "/run/haproxy-admin.sock"),
         ),
-        "pgbackrest": Traces(
-            (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*",
-             turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE, repositories.REPEAT_UNIT_FILE,
-             hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf", seals.TIMER_FILE, seals.SERVICE_FILE),
-            (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, repositories.MARKS, clones.HOME,
-             *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
-             f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer", *seals.PATHS),
-        ),
+        "pgbackrest": _of_backups(node),
         "postgres": Traces(
             (f"{UNITS}/patroni.service.d/pgha.conf", platform.patroni_config,
              failover_slots.UNIT_FILE, early_failover.UNIT_FILE, hosts.SERVER_UNIT,
@@ -96,6 +90,19 @@ def of(node: Node) -> dict[str, Traces]:
             ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY, f"{home}/pgha-upgrade.log", LIBRARY),
         ),
     }  # fmt: skip
+
+
+def _of_backups(node: Node) -> Traces:
+    return Traces(
+        (f"{UNITS}/pgbackrest-backup*@*", f"{UNITS}/pgha-check@*",
+         turns.UNIT_FILE, turns.SCRIPT, claim.UNIT_FILE, repositories.REPEAT_UNIT_FILE,
+         hosts.CONFIG, f"{hosts.PUSH_CONFIG}-*.conf", seals.TIMER_FILE, seals.SERVICE_FILE,
+         *passphrases.FILES),
+        (repositories.KEYS, repositories.RESTORE_TEST_CONFIG, repositories.MARKS, clones.HOME,
+         *(f"{node.cluster.pgbackrest.restore_test_path}/{name}" for name in UPGRADE_TEST),
+         f"{STAMP}pgbackrest-backup*@*.timer", f"{STAMP}pgha-check@*.timer", *seals.PATHS,
+         f"{STAMP}{passphrases.TIMER}", overlays.DIRECTORY),
+    )  # fmt: skip
 
 
 def find(node: Node, parts: Collection[str]) -> list[str]:

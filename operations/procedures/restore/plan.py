@@ -42,6 +42,7 @@ class RestorePlan:
     + stray: the newest timeline in the archive, if the cluster has not written it
     + as_of: the repository is read as it was at this time, or ""
     + view: the folder that has this state, if the repository is a directory
+    + overlay, later: the passphrases of the backups and of later WAL, as in `BackupSource`
     + is_chosen: the user has named the timeline
     + abandoned: the cluster's timeline so far, if the archive keeps commits that the restore drops
     """
@@ -61,10 +62,12 @@ class RestorePlan:
     is_chosen: bool = False
     abandoned: int = 0
     view: str = ""
+    overlay: str = ""
+    later: tuple[str, ...] = ()
 
     @property
     def past(self) -> str:
-        return past_option(self.repository, self.as_of, self.view)
+        return past_option(self.repository, self.as_of, self.view, self.overlay)
 
     @property
     def is_undo(self) -> bool:
@@ -105,7 +108,8 @@ def restored_dir(cluster: Cluster) -> str:
 
 
 def read_plan(document: Mapping[str, Any]) -> RestorePlan:
-    return RestorePlan(**{**document, "backups": tuple(document["backups"])})
+    lists = {name: tuple(document.get(name, ())) for name in ("backups", "later")}
+    return RestorePlan(**{**document, **lists})
 
 
 def stamp() -> str:

@@ -22,6 +22,7 @@ from pgha.model.procedures.restore.pitr import (
 )
 from pgha.model.procedures.restore.targets import TARGET_HINT, parse_target
 from pgha.model.safety import leader
+from pgha.model.settings.backups import DirectSource
 from pgha.model.settings.repositories import MAIN
 from pgha.model.tasks import State
 from pgha.model.text import fields
@@ -29,6 +30,7 @@ from pgha.operations import guards, preflight, run
 from pgha.operations.patroni import additions
 from pgha.operations.pgbackrest import claim
 from pgha.operations.preflight.confirm import require_confirmation
+from pgha.operations.procedures.restore import passphrases
 from pgha.operations.procedures.restore.plan import (
     RestorePlan,
     all_progress,
@@ -129,6 +131,10 @@ def new_plan(
     """Return the plan of a new restore and its summary; or raise ClusterError."""
     _refuse_immovable(cluster, hosts)
     recovery_target = parse_target(target)
+    is_present_clone = source.config and recovery_target.kind == "latest" and not source.as_of
+    if is_present_clone and isinstance(cluster.clone.source, DirectSource):
+        passphrases.refuse_outdated_clone(source, cluster.clone.source.store.path)
+    source = passphrases.for_target(source, recovery_target)
     backups, archive = read_repository(source, recovery_target)
     path, notes = choose_path(source, recovery_target, backups, archive)
     _refuse_earlier_database(cluster, source, backups)
@@ -154,6 +160,8 @@ def new_plan(
         view=source.view,
         stray=max(archive.strays, default=0),
         is_chosen=bool(archive.chosen),
+        overlay=source.overlay,
+        later=source.later,
     )
     if not plan.replaces_database and (recovery_target.kind != "latest" or plan.is_chosen):
         plan = replace(plan, abandoned=archive.in_use or archive.newest_timeline)

@@ -176,10 +176,14 @@ def script_files(
     # Data can follow its own timeline as `current` even if the archive lacks its history file.
     is_current = plan.is_undo or target.kind == "backup"
     stanza = plan.origin or cluster.stanza
+    # A member without the keys has the repository host read the overlay.
+    prefix = "--" if node.takes_backups else f"--repo{plan.repository}-host-"
+    include = f"{prefix}config-include-path="
     pgbackrest = [
         "pgbackrest", *([f"--config={SOURCE_CONFIG}"] if plan.origin else []), f"--stanza={stanza}",
         f"--pg1-path={plan.source}", f"--repo={plan.repository}",
         *([plan.past] if plan.past else []),
+        *([include + plan.overlay] if plan.overlay else []),
     ]  # fmt: skip
     settings = Restore(
         program=SCRIPT, work_dir=work_dir(cluster), data_dir=plan.source,
@@ -194,5 +198,8 @@ def script_files(
         options=session.options_by_version(), list_databases=session.DATABASES,
     )  # fmt: skip
     program = restore_agent.files(node, settings, "restore/pgha-restore.j2", MODULES)
-    unit = files.render("restore/pgha-restore.service.j2", cluster=cluster, script=SCRIPT)
+    later = " ".join(include + overlay for overlay in plan.later)
+    unit = files.render(
+        "restore/pgha-restore.service.j2", cluster=cluster, script=SCRIPT, later=later
+    )
     return [*program, File(UNIT, unit)]

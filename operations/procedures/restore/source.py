@@ -10,7 +10,8 @@ from typing import Any, TypeVar
 from pyinfra.api import FactBase
 
 from pgha.agents.common import wal
-from pgha.facts.archive import ArchivedSegment, past_option
+from pgha.facts.archive import ArchivedSegment, config_option, past_option
+from pgha.facts.footprint import MatchingPaths
 from pgha.facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from pgha.facts.seals import ReaderLogin, SealedView
 from pgha.model.cluster import Cluster, Node
@@ -19,6 +20,7 @@ from pgha.model.procedures import times
 from pgha.model.procedures.restore import timelines
 from pgha.model.procedures.restore.pitr import Archive, RecoveryPath, could_reach, find_path
 from pgha.model.procedures.restore.targets import Target
+from pgha.model.secrets import overlays
 from pgha.model.settings.backups import DirectSource
 from pgha.model.settings.repositories import MAIN
 from pgha.model.settings.stores import Bucket, Store
@@ -50,6 +52,9 @@ class BackupSource:
     + as_of: the time whose versions of the files are read, or "" for the present ones
     + timeline: the one that the user has chosen
     + view: the folder that has the files of `as_of`, if the repository is a directory
+    + overlay: that of the passphrase to read with, or "" if none was ever rotated
+    + passphrases: the overlays of the repository, with the present one last
+    + later: the overlays whose WAL follows that of `overlay`
     """
 
     name: str
@@ -60,29 +65,45 @@ class BackupSource:
     as_of: str = ""
     timeline: int | None = None
     view: str = ""
+    overlay: str = ""
+    passphrases: tuple[str, ...] = ()
+    later: tuple[str, ...] = ()
+
+    @property
+    def is_former(self) -> bool:
+        return self.overlay in self.passphrases[:-1]
+
+    @property
+    def earlier(self) -> tuple[str, ...]:
+        """Return the overlays before this one."""
+        return self.passphrases[: self.passphrases.index(self.overlay)] if self.overlay else ()
 
     @property
     def past(self) -> str:
-        return past_option(self.number, self.as_of, self.view)
+        return past_option(self.number, self.as_of, self.view, self.overlay)
 
     @property
     def variables(self) -> list[str]:
         """Return the environment with which pgha-restore-test reads this repository."""
         name, _, value = self.past.removeprefix("--").partition("=")
         past = [f"PGBACKREST_{name.upper().replace('-', '_')}={value}"] if self.past else []
-        return past if self.number == 1 else [f"PGBACKREST_REPO={self.number}", *past]
+        variables = past if self.number == 1 else [f"PGBACKREST_REPO={self.number}", *past]
+        if self.overlay:
+            later = " ".join(f"--config-include-path={overlay}" for overlay in self.later)
+            variables += [f"PGBACKREST_CONFIG_INCLUDE_PATH={self.overlay}", f"PGHA_LATER={later}"]
+        return variables
 
     @property
     def command(self) -> str:
         """Return pgBackRest's command line for this repository, for use in a hint."""
-        config = f"--config={self.config} " if self.config else ""
+        config = config_option(self.config or self.overlay)
         config += f"{shlex.quote(self.past)} " if self.past else ""
         return f"sudo -u postgres pgbackrest {config}--stanza={self.stanza} --repo={self.number}"
 
     def read(self, fact: type[FactBase[T]], **arguments: Any) -> T:
         return read(
-            fact, self.host, stanza=self.stanza, repository=self.number, config=self.config,
-            past=self.past, **arguments,
+            fact, self.host, stanza=self.stanza, repository=self.number,
+            config=self.config or self.overlay, past=self.past, **arguments,
         )  # fmt: skip
 
 
@@ -96,14 +117,26 @@ def own_repository(
     cluster: Cluster, name: str | None, as_of: str | None = None, timeline: int | None = None
 ) -> BackupSource:
     """Return a repository of this cluster; raises ClusterError if there is none of that name."""
-    number = repositories.find_number(cluster, name or MAIN)
+    number = repositories.find_number(cluster, (name or MAIN).partition("-")[0])
     repository = repositories.by_number(cluster)[number]
     source = BackupSource(
         f"repository {repository.name}", place.name(cluster), cluster.stanza, number,
         as_of=target_time(as_of), timeline=timeline,
     )  # fmt: skip
+    source = _with_passphrase(source, repository.name, name or MAIN)
     is_sealed = number in cluster.pgbackrest.sealed
     return _with_view(source) if is_sealed else _unsealed(repository, source)
+
+
+def _with_passphrase(source: BackupSource, repository: str, name: str) -> BackupSource:
+    """Add the present passphrase, or the one in a name such as main-1."""
+    paths = read(MatchingPaths, source.host, patterns=[overlays.path(repository, "*")]) or []
+    passphrases = tuple(sorted(paths, key=overlays.number))
+    choices = {repository: passphrases[-1] if passphrases else ""}
+    choices |= {overlays.name(overlay): overlay for overlay in passphrases}
+    if name not in choices:
+        raise ClusterError(f"there is no repository {name!r}", f"Choose from {', '.join(choices)}.")
+    return replace(source, overlay=choices[name], passphrases=passphrases)
 
 
 def _fixed_as_of() -> str | None:
@@ -206,6 +239,9 @@ def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, A
             if older and older["backups"] and target.kind == "time":
                 backups, earlier = older, number  # so that a refusal names the oldest backup of all
     archive = source.read(ArchiveListing, database=earlier)
+    for overlay in () if earlier else source.later:
+        later = replace(source, overlay=overlay).read(ArchiveListing, database=1)
+        archive = archive and later and archive.followed_by(later)
     if backups is None or archive is None:
         raise ClusterError(
             f"pgBackRest on {source.host} could not read the repository",
@@ -236,7 +272,8 @@ def choose_path(
     """
     every, now = backups["backups"], backups["now"]
     path = find_path(target, every, archive, now)
-    if source.config or source.as_of:  # the inspection reads only this cluster's present files
+    # The inspection reads only this cluster's present files.
+    if source.config or source.as_of or source.is_former:
         return path, []
     labels = (backup.label for backup in every)
     damage = inspection.known(run.cluster(), source.number, source.host, INSPECTION_SECONDS, labels)

@@ -26,7 +26,8 @@ def repair(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     if not read(StanzaIsDamaged, stanza=node.cluster.stanza, repository=plan.repository):
         return
     if plan.view:
-        copy_info(node=node, plan=plan)
+        name = node.cluster.pgbackrest.sealed[plan.repository].name
+        copy_info(node=node, plan=plan, folder=secrets.folder(name))
     else:
         fact, arguments = packages.request(node)
         missing = [] if "rclone" in read(fact, **arguments) else ["rclone"]
@@ -36,12 +37,13 @@ def repair(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
 
 
 @operation("Copy archive.info and backup.info from the seals")
-def copy_info(node: Node, plan: RestorePlan) -> Commands:
+def copy_info(node: Node, plan: RestorePlan, folder: str) -> Commands:
     """Copy their earlier versions into a directory. The next backup unlists deleted backups."""
     stanza, directory = node.cluster.stanza, node.cluster.pgbackrest.sealed[plan.repository].path
+    view, directory = plan.view + folder, directory + folder
     script = (
         f"for file in archive/{stanza}/archive.info backup/{stanza}/backup.info; do"
-        f' for copy in "" .copy; do install -D -m 640 {plan.view}/$file {directory}/$file$copy'
+        f' for copy in "" .copy; do install -D -m 640 {view}/$file {directory}/$file$copy'
         " || exit 1; done; done"
     )
     yield StringCommand("cd / && runuser -u postgres -- sh -c", QuoteString(script))
@@ -58,7 +60,7 @@ def put_back_info(node: Node, secrets: Secrets, plan: RestorePlan) -> Commands:
     yield from files.write([rclone.config(bucket, secrets, name)])
     # The files stay encrypted. With a pipe, a failed read would write an empty one.
     get = f"{pgbackrest(plan.repository, past=plan.past)} {stanza} --raw repo-get"
-    put = f"{rclone.command(bucket)} rcat {shlex.quote(rclone.path(bucket))}"
+    put = f"{rclone.command(bucket)} rcat {shlex.quote(rclone.path(bucket) + secrets.folder(name))}"
     yield StringCommand(
         f"cd / && copy=$(mktemp) && trap 'rm -f \"$copy\" {rclone.CONFIG}' EXIT &&"
         f" for file in archive/{stanza}/archive.info backup/{stanza}/backup.info; do"

@@ -20,6 +20,7 @@ from pgha.model.text import fields
 from pgha.operations import Commands, operation, run
 from pgha.operations.pgbackrest.repositories import KEEP_RESERVE
 from pgha.operations.pgbackrest.restore_test import RESTORE_TEST
+from pgha.operations.procedures.restore import passphrases
 from pgha.operations.procedures.restore.plan import stamp
 from pgha.operations.procedures.restore.source import (
     BackupSource,
@@ -85,9 +86,12 @@ class TableRestore:
 
 def recovery_to(source: BackupSource, target: Target) -> Recovery:
     """Return the recovery to a target; raises ClusterError if no backup leads there."""
+    source = passphrases.for_target(source, target)
     backups, archive = read_repository(source, target)
     path, notes = choose_path(source, target, backups, archive)
-    number = backups["database"]
+    number, version = backups["database"], backups["version"]
+    # The repository of a former passphrase has not recorded the upgrades since then.
+    is_upgraded = source.is_former and version != run.cluster().postgresql.version
     # A named timeline needs its history file, which a young repository may lack.
     is_current = all(backup.timeline == path.timeline for backup in path.backups)
     timeline = "current" if is_current else path.timeline
@@ -97,7 +101,7 @@ def recovery_to(source: BackupSource, target: Target) -> Recovery:
         backups=tuple(backup.label for backup in path.backups),
         size=max(backup.size for backup in path.backups),
         notes=(*notes, *abandoned(target, path, archive), *ignored(archive)),
-        earlier=(backups["version"], number) if number < len(backups["systems"]) else None,
+        earlier=(version, number) if is_upgraded or number < len(backups["systems"]) else None,
         variables=tuple(source.variables),
         segments=segments_to(target, path.backups[0], backups["backups"], archive, backups["now"]),
     )

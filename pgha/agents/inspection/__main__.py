@@ -16,6 +16,7 @@ from .repository import Damage, Repository, Unreadable
 
 # An expiry removes files before their entry in the catalog, and WAL can arrive out of order.
 SETTLE_SECONDS = 2
+CONFIG = Path("/etc/pgbackrest.conf")
 
 
 def main(stanza: str, number: str, directory: str, verification: str) -> int:
@@ -23,7 +24,7 @@ def main(stanza: str, number: str, directory: str, verification: str) -> int:
 
     + verification: the metrics of the last run of `pgbackrest verify`, which may not exist
     """
-    repository, metrics = Repository(stanza, number, directory), Path(verification)
+    repository, metrics = Repository(stanza, number, _in_use(directory)), Path(verification)
     text = metrics.read_text() if metrics.exists() else ""
     invalid = set(re.findall(r'^pgha_check_damaged\{.*part="(.+)"', text, re.MULTILINE))
     backups = repository.backups()
@@ -43,6 +44,13 @@ def main(stanza: str, number: str, directory: str, verification: str) -> int:
     if not backups or backups[-1].label not in problems:
         return 0
     return 4 if damage.has_gap(repository, backups[-1]) else 3
+
+
+def _in_use(directory: str) -> str:
+    """Return the folder of the present passphrase, which only the first one does not have."""
+    pattern = rf"(?m)^repo\d+-path=({re.escape(directory)}/passphrase-\d+)$"
+    match = re.search(pattern, CONFIG.read_text()) if directory and CONFIG.exists() else None
+    return match[1] if match else directory
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ clean          remove the copy
 
 For a backup from before a major upgrade, PGHA_BIN and PGHA_ARCHIVE name its programs and its
 archive. PGBACKREST_REPO selects the repository, and other variables an earlier state of it.
+PGBACKREST_CONFIG_INCLUDE_PATH selects a passphrase, and PGHA_LATER has the options for later ones.
 """
 
 import os

@@ -48,7 +48,21 @@ def for_copy(pgbackrest: list[str], name: str, path: str, work: str) -> bool:
     return True
 
 
+def with_later_passphrases(pgbackrest: list[str]) -> list[list[str]]:
+    """Return the commands that read the WAL which follows that of a former passphrase.
+
+    Only they lead to the time between a rotation and the end of the next backup.
+    """
+    words = [word for word in pgbackrest if "config-include-path=" not in word]
+    return [[*words, option] for option in os.environ.get("PGHA_LATER", "").split()]
+
+
 def _get(pgbackrest: list[str], name: str, path: str, tries: int = 1) -> bool:
+    commands = [pgbackrest, *with_later_passphrases(pgbackrest)]
+    return any(_get_with(command, name, path, tries) for command in commands)
+
+
+def _get_with(pgbackrest: list[str], name: str, path: str, tries: int) -> bool:
     words = [*pgbackrest, "archive-get", name, path]
     while (status := os.spawnvp(os.P_WAIT, words[0], words)) not in (0, 1):  # noqa: S606
         tries -= 1

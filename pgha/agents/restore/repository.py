@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable
 from typing import NamedTuple
 
-from . import tools
+from . import fetch, tools
 from .tools import Failure
 
 OTHER_ERROR = 99  # in the output of `info`
@@ -47,6 +47,10 @@ class Repository:
     def segments(self) -> list[str]:
         """Return the segments in the archive as NAME-SHA1, in order."""
         listing = tools.output(*self._ls, "--recurse", self._path)
+        # With a later passphrase, the same database is the first one.
+        first = f"{self._path.rpartition('-')[0]}-1"
+        for later in fetch.with_later_passphrases(self._ls):
+            listing += "\n" + tools.output(*later, "--recurse", first)
         if segments := sorted(re.findall("[0-9A-F]{24}-[0-9a-f]{40}", listing)):
             return segments
         raise Failure("the repository holds no WAL")

@@ -24,20 +24,21 @@ def password(name: str | None, is_all: bool) -> None:
 
 
 @command(HEADING)
-@click.argument("kind", type=click.Choice(["passwords", "certificates", "ca"]))
+@click.argument("kind", type=click.Choice(["passwords", "passphrase", "certificates", "ca"]))
 @click.argument("names", nargs=-1)
 @EXCLUDE
 @YES
 def rotate(kind: str, names: tuple[str, ...], exclude: tuple[str, ...], yes: bool) -> None:
-    """Replace passwords, certificates or the CA.
+    """Replace passwords, the backups' passphrase, certificates or the CA.
 
     The cluster keeps running. Without names, the passwords of the cluster and of all roles in the
     settings change; a terminal asks first. The CA takes two steps: give the new one
-    to your clients between them.
+    to your clients between them. A new passphrase takes a full backup.
 
     \b
         pgha rotate passwords
         pgha rotate passwords app reporting
+        pgha rotate passphrase
         pgha rotate certificates
         pgha rotate ca prepare
         pgha rotate ca replace
@@ -46,6 +47,11 @@ def rotate(kind: str, names: tuple[str, ...], exclude: tuple[str, ...], yes: boo
         asks = sys.stdin.isatty() and not (yes or names)
         data = {"secrets": ",".join(names) or None}
         run("rotate passwords", data, *excluding(exclude), confirms=asks)
+    if kind == "passphrase":
+        if names:
+            raise click.UsageError("All repositories get a new passphrase: leave out the names.")
+        asks = sys.stdin.isatty() and not yes
+        run("rotate passphrase", None, *excluding(exclude), confirms=asks)
     if kind == "ca" and names not in (("prepare",), ("replace",)):
         raise click.UsageError("Say which step: `pgha rotate ca prepare`, then `replace`.")
     if kind == "certificates" and names:

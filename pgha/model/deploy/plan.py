@@ -188,6 +188,8 @@ def _add_secrets(
     for before, after in pairwise(secrets):
         if passwords := replaced_passwords(before, after):
             groups["rotates passwords; sessions continue"].append(", ".join(passwords))
+        if before.backup_cipher != after.backup_cipher:
+            groups["rotates the passphrase"].append("takes a full backup to each repository")
         if before.ca != after.ca:
             step = ca_rotation.stage(after.ca).value
             groups["rotates the CA; restarts etcd, one member at a time"].append(step)

@@ -36,6 +36,7 @@ class Secrets:
     """All secrets; ca_key and ca_certificate are PEM, the others are passwords.
 
     + roles: the passwords of the roles in postgresql_roles, by name
+    + former_passphrases: by repository and number. The present one has the next number
     + generation: each change raises it, so that a deploy can refuse an older copy of the secrets
     + id: which hosts they belong to, see identity.py
     """
@@ -52,6 +53,7 @@ class Secrets:
     roles: Mapping[str, str] = field(default_factory=dict)
     # By repository: the keys that its type needs, and its own passphrase if it has one.
     repositories: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    former_passphrases: Mapping[str, Mapping[int, str]] = field(default_factory=dict)
     generation: int = 1
     id: str = ""
 
@@ -74,6 +76,18 @@ class Secrets:
     def passphrase(self, repository: str) -> str:
         """Return the passphrase of a repository: its own, or else the cluster's."""
         return self.repositories.get(repository, {}).get("passphrase", self.backup_cipher)
+
+    def passphrase_number(self, repository: str) -> int:
+        return max(self.former_passphrases.get(repository, ()), default=0) + 1
+
+    def passphrases(self, repository: str) -> dict[int, str]:
+        """Return the former passphrases of a repository and the present one, by number."""
+        present = {self.passphrase_number(repository): self.passphrase(repository)}
+        return {**self.former_passphrases.get(repository, {}), **present}
+
+    def folder(self, repository: str) -> str:
+        """Return what follows the path of a repository for its present passphrase."""
+        return passphrase_folder(self.passphrase_number(repository))
 
     def key(self, repository: str, name: str) -> str:
         """Return a key of a repository; raises ClusterError if it is missing."""
@@ -118,6 +132,15 @@ class Secrets:
         return "Secrets(*MASKED*)"
 
 
+def passphrase_folder(number: int) -> str:
+    """Return what follows the path of a repository for a passphrase.
+
+    Each one needs an empty repository: the files of the old one have keys that its passphrase has
+    revealed, even if it is changed afterwards.
+    """
+    return f"/passphrase-{number}" if number > 1 else ""
+
+
 @cache
 def _fingerprint(password: str) -> str:
     """Return eight digits that identify a password but do not help to guess it."""
@@ -125,13 +148,13 @@ def _fingerprint(password: str) -> str:
 
 
 ROLES, REPOSITORIES, GENERATION = "roles", "repositories", "generation"
-ID, NEW = "id", "new"
-OTHERS = (ROLES, REPOSITORIES, GENERATION, ID)
+ID, NEW, FORMER = "id", "new", "former_passphrases"
+OTHERS = (ROLES, REPOSITORIES, FORMER, GENERATION, ID)
 NAMES = tuple(name for name in Secrets.__dataclass_fields__ if name not in OTHERS)
 PEM = ("ca_key", "ca_certificate")
 # What `rotate=` cannot replace, and why.
 NOT_ROTATED = {
-    "backup_cipher": "pgBackRest cannot change the passphrase of a repository",
+    "backup_cipher": f"{command('rotate passphrase')} rotates it",
     "ca_key": f"{command('rotate certificates')} rotates the CA",
     "ca_certificate": f"{command('rotate certificates')} rotates the CA",
 }
@@ -182,6 +205,22 @@ def rotate(secrets: Secrets, names: Sequence[str]) -> Secrets:
     roles = {name: _random() for name in names if name not in PASSWORDS}
     return replace(
         secrets, **new, roles={**secrets.roles, **roles}, generation=secrets.generation + 1
+    )
+
+
+def rotate_passphrases(secrets: Secrets, repositories: Sequence[str]) -> Secrets:
+    """Return the secrets with new passphrases for these repositories, and keep the present ones."""
+    keys = dict(secrets.repositories)
+    for name in repositories:
+        if "passphrase" in keys.get(name, {}):
+            keys[name] = {**keys[name], "passphrase": _random()}
+    former = {name: secrets.passphrases(name) for name in repositories}
+    return replace(
+        secrets,
+        backup_cipher=_random(),
+        repositories=keys,
+        former_passphrases={**secrets.former_passphrases, **former},
+        generation=secrets.generation + 1,
     )
 
 
@@ -238,8 +277,25 @@ def validate(values: Mapping[str, Any]) -> Secrets:
     pem = {name: f"{values[name].rstrip()}\n" for name in PEM}
     passwords = {name: values[name] for name in NAMES} | pem
     return Secrets(
-        **passwords, roles=roles, repositories=repositories, generation=generation, id=_id(values)
+        **passwords,
+        roles=roles,
+        repositories=repositories,
+        former_passphrases=_former_passphrases(values),
+        generation=generation,
+        id=_id(values),
     )
+
+
+def _former_passphrases(values: Mapping[str, Any]) -> dict[str, dict[int, str]]:
+    former = values.get(FORMER) or {}
+    for numbered in former.values() if isinstance(former, dict) else [None]:
+        pairs = numbered.items() if isinstance(numbered, dict) else [(0, None)]
+        if not all(type(n) is int and n > 0 and isinstance(text, str) for n, text in pairs):
+            raise ClusterError(
+                f"{FORMER} does not contain a number and a text for each passphrase",
+                f"Write it as `{FORMER}: {{<repository>: {{1: …}}}}`.",
+            )
+    return dict(former)
 
 
 def _id(values: Mapping[str, Any]) -> str:

@@ -29,7 +29,7 @@ class Options(Component, prefix=""):
     )
     new_repository: Literal["yes"] | None = Field(
         None,
-        title="Create a new repository, because the old one is lost or has a stolen passphrase.",
+        title="Create a new repository, because the old one is lost or its path has changed.",
         description="yes, or leave it out",
     )
     restarts: Literal["later"] | None = Field(
@@ -53,6 +53,7 @@ class Options(Component, prefix=""):
         description="empty, or leave it out",
     )
     rotate: str | None = Field(None, description="all, or names of passwords, separated by commas")
+    new_passphrase: Literal["yes"] | None = Field(None, description="yes, or leave it out")
     ca: Literal["prepare", "replace"] | None = Field(None, description="prepare or replace")
     renew: Literal["certificates"] | None = Field(None, description="certificates, or leave it out")
     # day2/
@@ -111,7 +112,7 @@ class Options(Component, prefix=""):
     target: str | None = Field(None, description="a recovery target, as in docs/restore.md")
     repository: str | None = Field(
         None,
-        title="The repository, if there are several.",
+        title="The repository, if there are several. main-1 is main with its first passphrase.",
         description="the name of a repository",
     )
     as_of: str | None = Field(
@@ -139,15 +140,15 @@ class Options(Component, prefix=""):
 
     @property
     def rotates(self) -> bool:
-        """Return whether this run replaces passwords or the CA."""
-        return self.rotate is not None or self.ca is not None
+        """Return whether this run replaces passwords, the passphrase or the CA."""
+        return self.rotate is not None or self.ca is not None or self.new_passphrase is not None
 
     @model_validator(mode="after")
     def rotations_run_all_phases(self) -> Self:
         """Refuse phases that would deploy new secrets to some services only."""
         if self.rotates and self.phases is not None:
             raise ClusterError(
-                f"cannot rotate passwords or the CA in a run with {option('phases')}",
+                f"cannot rotate secrets in a run with {option('phases')}",
                 "Leave it out. Otherwise, some services would keep the old secrets.",
             )
         return self

@@ -131,7 +131,7 @@ def test_create_never_replaces_a_file(tmp_path: Path) -> None:
 
 def test_accepts_valid_secrets() -> None:
     defaults = {"roles": {}, "repositories": {}, "generation": 1, "id": ""}
-    assert vars(validate(VALID)) == VALID | defaults
+    assert vars(validate(VALID)) == VALID | defaults | {"former_passphrases": {}}
 
 
 @pytest.mark.parametrize("generation", [0, "2", True, None])
@@ -226,7 +226,7 @@ def test_rotates_selected_passwords() -> None:
 @pytest.mark.parametrize(
     ("option", "problem"),
     [
-        ("app,backup_cipher", "cannot rotate backup_cipher: pgBackRest"),
+        ("app,backup_cipher", "cannot rotate backup_cipher: day2/rotate_pass"),
         ("ca_key", "cannot rotate ca_key"),
         ("apps", "there is no password 'apps'"),
         ("", "there is no password ''"),

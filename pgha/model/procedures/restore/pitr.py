@@ -75,6 +75,10 @@ class Archive:
         """Return the archive of a cluster whose primary writes this timeline, if it has one."""
         return replace(self, in_use=timeline) if timeline and timeline in self.timelines else self
 
+    def followed_by(self, later: "Archive") -> "Archive":
+        histories = {**later.histories, **self.histories}
+        return replace(self, segments=self.segments | later.segments, histories=histories)
+
     def paths_of(self, timeline: int) -> list[str]:
         """Return the directories with the segments of a timeline, and then its history file."""
         names = sorted({name[:16] for name in self.segments if int(name[:8], 16) == timeline})

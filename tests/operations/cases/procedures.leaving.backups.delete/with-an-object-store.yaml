@@ -7,10 +7,12 @@ facts:
   MatchingPaths:
     in turn:
     - [/etc/pgbackrest.conf]
+    - [/usr/local/sbin/pgha-expire-passphrases]
     - [/data/pgbackrest/sealed]
     - [/data/pgbackrest/archive/pgha, /data/pgbackrest/backup/pgha]
     - [/data/pgbackrest/destroyed-20260301T143000Z]
 commands:
+- /usr/local/sbin/pgha-expire-passphrases all
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha stop --force
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha --repo=2 --force stanza-delete
 - cd / && runuser -u postgres -- pgbackrest --log-level-console=warn --stanza pgha start

@@ -1,0 +1,92 @@
+"""pgha-switch-passphrase and pgha-expire-passphrases, with a stand-in for pgBackRest."""
+
+import subprocess
+import time
+
+import pytest
+
+from pgha.model.secrets import overlays
+from pgha.operations.pgbackrest.passphrases import EXPIRE, EXPIRED, SWITCH
+from tests.support import rendered
+from tests.support.stubs import Host
+
+INFO = """case $* in *info) cat ~/info-${4##*-} ;; *--recurse*) [ ! -e ~/down ] ;; esac"""
+
+
+@pytest.fixture
+def host(tmp_path):
+    host = Host(tmp_path)
+    for path, text in rendered.rotated(pgbackrest_retention_days=14).items():
+        host.install(path, text)
+    host.stub("runuser", 'shift 3; exec "$@"')
+    host.stub("pgbackrest", INFO)
+    host.stub("systemctl", "echo 0")
+    host.stub("sleep")
+    return host
+
+
+def backed_up(host, passphrase, *days):
+    stops = (f'{{"timestamp":{{"stop":{int(time.time() - 86400 * each)}}}}}' for each in days)
+    host.write(f"info-{passphrase}", ",".join(stops))
+
+
+def removed(host):
+    calls = host.calls("^pgbackrest .*--recurse repo-rm backup/pgha")
+    return [call.partition("--repo1-path=")[2].split()[0] for call in calls]
+
+
+def kept(host):
+    return sorted(path.name for path in host.path(overlays.DIRECTORY).glob("*.d"))
+
+
+@pytest.mark.parametrize(
+    ("second", "third", "count"),
+    [((), (), 0), ((14.01,), (1,), 0), ((15, 2), (1,), 1), ((), (1, 15), 2)],
+)
+def test_backups_expire_when_a_later_one_is_older_than_the_retention(host, second, third, count):
+    backed_up(host, 2, *second)
+    backed_up(host, 3, *third)
+    assert host.run(EXPIRE).returncode == 0
+    assert removed(host) == ["/data/pgbackrest", "/data/pgbackrest/passphrase-2"][:count]
+    assert kept(host) == ["main-1.d", "main-2.d", "main-3.d"][count:]
+    assert host.path(overlays.path("main", 1) + EXPIRED).exists() == bool(count)
+
+
+def test_a_passphrase_stays_until_its_backups_are_removed(host):
+    host.write("down")
+    assert (host.run(EXPIRE, "all").returncode, len(kept(host))) == (1, 3)
+
+
+def test_an_overlay_of_another_repository_removes_nothing(host):
+    for file in host.path(overlays.DIRECTORY).glob("*.d/*"):
+        file.write_text(file.read_text().replace("repo1-", "repo2-"))
+    host.run(EXPIRE, "all")
+    assert host.calls("repo-rm") == []
+
+
+def switch(host, new):
+    files = host.write("config", "repo1-path=/backups\n"), host.write("new", new)
+    return host.run(SWITCH, *files).returncode, [c.split()[-1] for c in host.calls("^pgbackrest")]
+
+
+def test_the_passphrase_changes_only_after_running_pushes(host):
+    new = "repo1-path=/backups/passphrase-2\n"
+    push = "until grep -q ^timeout ~/calls; do /bin/sleep .05; done; cp ~/config ~/seen"
+    host.stub("pgrep", "cat ~/pid")
+    host.stub("timeout", 'exec /usr/bin/timeout "$@"')
+    start = f"({push}) >/dev/null 2>&1 & echo $! >~/pid"
+    subprocess.run(["sh", "-c", start], env=host.environment, check=True)
+    assert switch(host, new) == (0, ["stop", "start"])
+    assert host.path("seen").read_text() == "repo1-path=/backups\n"
+    assert host.path("config").read_text() == new
+
+
+def test_archiving_continues_with_the_old_passphrase_if_a_push_hangs(host):
+    host.stub("pgrep", "echo 7")
+    host.stub("timeout", "exit 124")
+    assert switch(host, "repo1-path=/backups/passphrase-2\n") == (1, ["stop", "start"])
+    assert host.path("config").read_text() == "repo1-path=/backups\n"
+
+
+def test_another_change_does_not_pause_archiving(host):
+    assert switch(host, "repo1-path=/backups\nprocess-max=9\n") == (0, [])
