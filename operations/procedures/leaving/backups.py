@@ -74,8 +74,8 @@ def delete(node: Node) -> Commands:
             )
         if traces.matching([passphrases.EXPIRE]):
             yield StringCommand(passphrases.EXPIRE, "all")
-        yield hosts.pgbackrest_command(cluster, "stop --force")
         for number in others:
+            yield hosts.pgbackrest_command(cluster, "stop --force")  # stanza-delete undoes this
             yield hosts.pgbackrest_command(cluster, f"--repo={number} --force stanza-delete")
         yield hosts.pgbackrest_command(cluster, "start")
     elif others and state.is_executing:
