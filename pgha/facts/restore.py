@@ -3,11 +3,12 @@
 import json
 import re
 import shlex
-from typing import Any, TypedDict
+from typing import Any, NamedTuple, TypedDict
 
 from pyinfra.api import StringCommand
 from typing_extensions import override
 
+from pgha.agents.restore.intruder import REVIEW
 from pgha.facts import Fact
 from pgha.facts.as_owner import AS_OWNER
 
@@ -139,3 +140,24 @@ class RecoveryLog(Fact[dict[str, str] | None]):
                 if match := pattern.search(line):
                     values[name] = match[1]  # the last attempt counts
         return values
+
+
+class Finding(NamedTuple):
+    """Something that a clone had, such as the detail "SUPERUSER" of the subject "role eve"."""
+
+    subject: str
+    detail: str
+    is_removed: bool
+
+
+class ReviewList(Fact[list[Finding] | None]):
+    """Return what pgha/agents/restore/intruder.py has found in a clone."""
+
+    @override
+    def command(self, work_dir: str) -> StringCommand:
+        file = shlex.quote(f"{work_dir}/{REVIEW}")
+        return StringCommand(f"{AS_OWNER}as_owner cat {file} && echo end || echo unknown")
+
+    @override
+    def process(self, output: list[str]) -> list[Finding] | None:
+        return [Finding(*json.loads(line)) for line in output[:-1]] if output[-1] == "end" else None

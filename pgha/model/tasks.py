@@ -169,6 +169,9 @@ TASKS = {task.name: task for task in (
          runs_in=USUAL | WAY_BACK | NO_PRIMARY | NO_QUORUM, finishes=RESTORE, site="writing"),
     Task("clone", "day2/clone.py", "target as_of timeline confirm anyway", "target", needs=DATA,
          runs_in=USUAL | NO_PRIMARY, finishes=RESTORE, site="single"),
+    # The lock is on the etcd hosts, which an intruder may have.
+    Task("quarantine", "day2/quarantine.py", "confirm", uses=REPOSITORY, needs=REPOSITORY,
+         locks=False, runs_in=ANY),
 
     Task("upgrade", "day2/upgrade.py", "reboot max_transaction_seconds anyway",
          needs=SERVERS, runs_in=USUAL, backup="waits"),

@@ -4,6 +4,7 @@ A short script takes the place of pgBackRest and copies files. The tests are ski
 PostgreSQL's binaries or without a user postgres to run them as.
 """
 
+import json
 import shutil
 import subprocess
 import tempfile
@@ -19,10 +20,11 @@ from pgha.model.postgres.session import DATABASES, dbname, options_by_version
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.sql import name_of
 from tests.support import agents, tripwires
-from tests.support.local_postgres import BINARIES, needs_postgres
+from tests.support.local_postgres import BINARIES, needs_postgres, temporary_home
 
 pytestmark = [pytest.mark.slow, needs_postgres]
 LATEST = Target("latest")
+INTRUDER = Path(tripwires.__file__).with_name("intruder.sql")
 PGBACKREST = """#!/bin/sh
 for word; do case $word in
     --pg1-path=*) path=${word#*=} ;; --set=*) set=${word#*=} ;; --*) ;; *) break ;;
@@ -95,6 +97,7 @@ class Sandbox:
         pgbackrest = f"pgbackrest {config and '--config='}{config} --pg1-path={data} --repo=2"
         settings = Restore(
             program=f"{self.home}/script", work_dir=str(self.work), data_dir=str(data),
+            live_dir=str(self.home / "live"),
             run_dir=f"{self.home}/run2", port=5999, stanza="pgha", pgbackrest=pgbackrest.split(),
             is_clone=bool(config), as_of="", backups=["one"],
             target=target.recovery_setting.replace("'", ""), inclusive=target.inclusive,
@@ -325,6 +328,54 @@ def test_a_clone_runs_no_code_of_an_owner(sandbox: Sandbox) -> None:
     assert sandbox.run("recover", config="/original.conf").startswith("0 ")
     assert sandbox.run("promote", config="/original.conf").startswith("0 ")
     assert not (sandbox.home / "tripwires").exists()
+
+
+@pytest.fixture
+def broken_into() -> Iterator[Sandbox]:
+    """A stopped primary, whose backup has what an intruder has left."""
+    with temporary_home() as home:
+        made = Sandbox(home)
+        made.sh("mkdir live && cp data/postgresql.conf live/")
+        made.start()
+        made.sql("CREATE ROLE app LOGIN PASSWORD 'old'", "CREATE SCHEMA cron")
+        made.sql("CREATE TABLE cron.job AS SELECT 1 AS jobid, true AS active")
+        everyone = "ALTER ROLE ALL SET session_preload_libraries = missing;"
+        (home / "fill").write_text(INTRUDER.read_text() + everyone)
+        made.sh(f"psql -Xq -v ON_ERROR_STOP=1 -v file={home}/has-run -h {home}/run -p 5999 -f fill")
+        made.stop()
+        made.sh("rm -f has-run && cp -a data backups/one")
+        made.sh("echo \"include 'missing'\" >>backups/one/postgresql.conf")
+        made.remove_restore()
+        try:
+            yield made
+        finally:
+            made.sh("pg_ctl -D data.restored -m immediate stop", check=False)
+
+
+def test_a_clone_of_an_earlier_state_disables_and_lists_what_was_planted(
+    broken_into: Sandbox,
+) -> None:
+    made, as_of = broken_into, "2026-03-01 12:00:00+00"
+    for step in ("recover", "promote"):
+        output = made.run(step, config="/original.conf", as_of=as_of)
+        assert output.startswith("0 "), output
+    (made.work / "mark").write_text("reached with one\n")  # as after an interruption
+    assert made.run("promote", config="/original.conf", as_of=as_of).startswith("0 ")
+    lines = (made.work / "review").read_text().splitlines()
+    assert {(subject, detail) for subject, detail, gone in map(json.loads, lines) if gone} >= {
+        ("ALTER SYSTEM", "shared_preload_libraries"), ("role backdoor", "SUPERUSER"),
+        ("role app", "member of pg_execute_server_program"), ("role app", "PASSWORD"),
+        ("database postgres", "event trigger on_ddl"), ("database postgres", "job 1"),
+        ("all roles", "parameter session_preload_libraries"),
+    }  # fmt: skip
+    left = """SELECT rolname::text FROM pg_authid
+        WHERE rolpassword IS NOT NULL OR rolcanlogin OR rolsuper OR rolcreaterole
+        UNION ALL SELECT unnest(setconfig) FROM pg_db_role_setting
+        UNION ALL SELECT roleid::regrole::text FROM pg_auth_members WHERE member = 'app'::regrole
+        UNION ALL SELECT evtname FROM pg_event_trigger WHERE evtenabled <> 'D'
+        UNION ALL SELECT 'job' FROM cron.job WHERE active"""
+    assert made.query(left).split() == ["postgres", "work_mem=5MB", "backdoor"]
+    assert not (made.home / "has-run").exists()
 
 
 def test_an_undo_promotes_the_old_data_to_an_unused_timeline(sandbox: Sandbox) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from pgha.agents.seals import __main__ as program
-from pgha.agents.seals import sealing, status, store, views
+from pgha.agents.seals import quarantine, sealing, status, store, views
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can seal files")
 UID = GID = 54321
@@ -329,3 +329,19 @@ def test_the_files_of_a_former_passphrase_leave_without_an_alarm(host):
     host.now += 14 * DAY
     host.intrude("rm -rf archive backup")
     assert (host.seal(), host.vanished()) == ([], [])
+
+
+def test_a_quarantine_ends_all_changes_and_frees_the_reserve(host, monkeypatch):
+    monkeypatch.setattr(status, "write", lambda _: None)
+    before = content(host.path)
+    with store.entered(host.repository):
+        quarantine.fill_reserve(1)
+        views.build(SUNDAY)
+    host.intrude("mv sealed hidden; mkdir -p sealed/present; chmod 0 .")
+    quarantine.begin(host.repository)
+    host.intrude("mv sealed hidden; chmod 0 .; rm -r archive backup")
+    program.run([host.repository])
+    assert host.path.stat().st_mode & 0o777 == 0o750
+    assert {"reserve", "as-of"}.isdisjoint(path.name for path in (host.path / "sealed").iterdir())
+    assert host.vanished() == []
+    assert host.as_of(host.now) == before

@@ -1,6 +1,7 @@
 """clone.py on five @fake hosts: its summary, and refusals before any change."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -8,6 +9,7 @@ import pytest
 
 from pgha.model.errors import ClusterError
 from tests.support.clusters import READER, SOURCE, cluster_with
+from tests.support.matrix import RESTORING, USES, Condition, run_cell
 from tests.support.scripts import TARGET, Run, data, refused, restore
 
 
@@ -79,3 +81,52 @@ def test_refuses_invalid_settings(name: str, value: Any, problem: str) -> None:
         cluster_with(**{f"clone_{name}": value})
     assert problem in str(error.value)
     assert "docs/clone.md" in str(error.value)
+
+
+# --- after a break-in -------------------------------------------------------------------------
+
+EARLIER = {"origin": "shop", "as_of": "2026-03-01 11:00:00+00"}
+PLANS = {name: plan | EARLIER for name, plan in RESTORING["plans"].items()}
+NAMED = [("role app", "LOGIN", True), ("role replicator", "REPLICATION", True)]
+PLANTED = [("role app", "SUPERUSER", True), ("role e\x1bve", "its objects and privileges", False)]
+LIST = """Not in the settings, and removed or disabled:
+  role app: SUPERUSER
+Not in the settings, and kept:
+  role e\\x1bve: its objects and privileges
+"""
+
+
+@pytest.mark.parametrize(
+    ("mark", "findings", "text", "starts"),
+    [
+        ("reached", NAMED + PLANTED, LIST, False),
+        ("promoted", NAMED + PLANTED, LIST, True),
+        ("reached", NAMED, "is done", True),
+        ("reached", None, "could not read the roles and jobs", False),
+    ],
+    ids=["first run", "second run", "nothing to review", "no list"],
+)
+def test_an_earlier_state_starts_only_in_a_run_that_has_begun_with_the_list(
+    mark: str, findings: Any, text: str, starts: bool, secrets_file: Path, tmp_path: Path
+) -> None:
+    progress = {"marks": {"node1": mark}, "moved": {"node1": ["/data/pgdata.restored"]}}
+    state = Condition(fields={"plans": PLANS, "findings": findings, **progress})
+    run, changes = run_cell(USES["clone"], state, secrets_file, tmp_path)
+    assert text in run.output
+    has_started = any("systemctl enable --now patroni" in line for line in changes)
+    assert (run.code == 0, has_started) == (starts, starts), run.output
+
+
+def test_a_quarantine_needs_no_other_host(secrets_file: Path, tmp_path: Path) -> None:
+    others = Condition(fields={"down": ["node1", "node2", "node3", "haproxy"]})
+    run, changes = run_cell(USES["quarantine"], others, secrets_file, tmp_path)
+    assert run.code == 0, run.output
+    assert "no route to host" not in run.output
+    assert "authorized_keys" in changes[-1]
+
+
+def test_another_time_does_not_continue_a_clone(secrets_file: Path, tmp_path: Path) -> None:
+    earlier = replace(USES["clone"], line="clone latest --as-of 2026-03-01T10:00Z --confirm pgha")
+    run, changes = run_cell(earlier, Condition(fields={"plans": PLANS}), secrets_file, tmp_path)
+    assert "a clone to latest is unfinished" in run.output
+    assert (run.code, changes) == (1, [])

@@ -55,6 +55,8 @@ WITHOUT_CASES = {
     "procedures.leaving.remove.edit_inventory",
     "procedures.leaving.remove.forget_hosts",
     "procedures.leaving.remove.note_hosts",
+    "procedures.quarantine.lock_out",
+    "procedures.restore.review.require",  # tests/day2/test_clone.py
     "monitoring.export.export_configuration",
     "checks.read_in_advance",
     "record.save",

@@ -19,7 +19,7 @@ from pgha.model.tasks import (
     WAY_BACK,
     State,
 )
-from tests.support.clusters import SOURCE
+from tests.support.clusters import READER, SOURCE
 from tests.support.scripts import Run, simulate_pgha
 
 UPGRADED: dict[str, Any] = {
@@ -134,6 +134,7 @@ USES = {
     "restore": Use("restore latest --confirm pgha"),
     "restore --undo": Use("restore --undo 20260201T000000Z --confirm pgha", {"was_restored": True}),
     "clone": Use("clone latest --confirm pgha", settings={"clone_source": SOURCE}),
+    "quarantine": Use("quarantine --confirm pgha", settings={"clone_readers": [READER]}),
     "upgrade": Use("upgrade -y", {"updates": ["patroni", "haproxy"]}),
     "upgrade --test": Use("upgrade --major 19 --test"),
     "upgrade --major": Use("upgrade --major 19 --confirm pgha"),

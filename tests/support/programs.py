@@ -114,6 +114,7 @@ PROGRAMS = {
     "restore": _pgbackrest("start --no-block pgha-restore@recover"),
     "restore --undo": _pgbackrest("start --no-block pgha-restore@promote"),
     "clone": _pgbackrest("start --no-block pgha-restore@recover"),
+    "quarantine": _prints("usermod", "usermod: cannot lock /etc/passwd; try again later."),
     "upgrade": _patroni("^systemctl restart patroni", JOB, 1, "node1"),
     "upgrade --test": PG_UPGRADE,
     "upgrade --major": PG_UPGRADE,

@@ -32,6 +32,7 @@ from pgha.facts.foreign import ForeignSoftware
 from pgha.facts.gate import Gate
 from pgha.facts.host import DataDirectory, HostIdentity
 from pgha.facts.host_needs import Lack
+from pgha.facts.restore import Finding
 from pgha.facts.sites import Sites
 from pgha.model.cluster import Cluster
 from pgha.model.deploy import record
@@ -108,6 +109,7 @@ class Simulation:
     is_paused: bool = False
     has_quorum: bool = True
     was_restored: bool = False
+    findings: list[tuple[str, str, bool]] | None = None  # in a clone
     sudo_password: str = ""
     log: str = os.devnull
     reads: str = ""
@@ -274,6 +276,9 @@ class Simulation:
             "patroni": "inactive" if host in self.stopped else "active", "immovable": "",
             "free_mib": 1 if self.has(host, "space") else 9000, "directories": found,
         }  # fmt: skip
+
+    def ReviewList(self, _: str, **__: Any) -> list[Finding] | None:
+        return None if self.findings is None else [Finding(*each) for each in self.findings]
 
     def FilesAndUnits(self, host: str, units: list[str], **__: Any) -> ComponentState:
         """Return no files, so that each is written, and units that run."""

@@ -94,7 +94,7 @@ UNSAFE = {
 ELSEWHERE = {
     "They open no session": {
         "logs", "why", "positions", "live", "patronictl", "pgbackrest", "password",
-        "client-certificate", "export-monitoring", "reconnect",
+        "client-certificate", "export-monitoring", "reconnect", "quarantine",
     },
     "tests/e2e/test_copies.py shows that even a superuser reaches nothing": {"psql --at", "try"},
     "tests/templates/test_restore_script.py runs its script against the tripwires": {"clone"},

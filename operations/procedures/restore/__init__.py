@@ -11,7 +11,7 @@ from pgha.operations.monitoring import exporters
 from pgha.operations.patroni import dynamic_config
 from pgha.operations.pgbackrest import claim, missed, place
 from pgha.operations.postgresql import databases, deleted_roles
-from pgha.operations.procedures.restore import finish, members, recover, stanza, undo
+from pgha.operations.procedures.restore import finish, members, recover, review, stanza, undo
 from pgha.operations.procedures.restore.plan import RestorePlan
 
 
@@ -76,6 +76,8 @@ def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     run.barrier("start the restored database")
     if run.is_member(node):
         recover.promote(node=node, plan=plan)
+        if plan.is_suspect and node.name == plan.host:
+            review.require(node=node, plan=plan)
         members.swap_data(node=node, plan=plan)
         finish.wait_for_primary(node=node, plan=plan)
     if node.name == plan.host:

@@ -79,6 +79,11 @@ class RestorePlan:
         return self.is_other_database or bool(self.origin or self.as_of)
 
     @property
+    def is_suspect(self) -> bool:
+        """Return whether this is the way back from a break-in: a clone of an earlier state."""
+        return bool(self.origin and self.as_of)
+
+    @property
     def text(self) -> str:
         return json.dumps(asdict(self), sort_keys=True)
 

@@ -30,7 +30,7 @@ from pgha.operations import guards, preflight, run
 from pgha.operations.patroni import additions
 from pgha.operations.pgbackrest import claim
 from pgha.operations.preflight.confirm import require_confirmation
-from pgha.operations.procedures.restore import passphrases
+from pgha.operations.procedures.restore import passphrases, review
 from pgha.operations.procedures.restore.plan import (
     RestorePlan,
     all_progress,
@@ -46,6 +46,7 @@ from pgha.operations.procedures.restore.source import (
     own_repository,
     read_repository,
     read_tablespaces,
+    target_time,
 )
 from pgha.operations.util.errors import report_errors
 from pgha.operations.util.reading import read
@@ -77,7 +78,7 @@ def plan_of_run(node: Node, find_source: Callable[[], BackupSource]) -> RestoreP
 
     def make_plan(hosts: Mapping[str, RestoreState]) -> tuple[RestorePlan, list[str]]:
         if unfinished := unfinished_plan(hosts):
-            return _continue_plan(node.cluster, target, unfinished)
+            return _continue_plan(node.cluster, target, unfinished, hosts)
         return new_plan(node.cluster, target, hosts, find_source())
 
     return confirm_plan(node, make_plan)
@@ -106,10 +107,16 @@ def confirm_plan(
 
 
 def _continue_plan(
-    cluster: Cluster, target: str, plan: RestorePlan
+    cluster: Cluster, target: str, plan: RestorePlan, hosts: Mapping[str, RestoreState]
 ) -> tuple[RestorePlan, list[str]]:
-    if plan.target == target and run.options().timeline in (None, plan.timeline):
-        return plan, [f"{plan.title(cluster)} to {target} continues (begun {plan.stamp})"]
+    options = run.options()
+    is_same_state = target_time(options.as_of) in ("", plan.as_of)
+    if plan.target == target and options.timeline in (None, plan.timeline) and is_same_state:
+        summary = [f"{plan.title(cluster)} to {target} continues (begun {plan.stamp})"]
+        summary += fields([("as of", plan.as_of)] if plan.as_of else [])
+        if plan.is_suspect and hosts[plan.host]["mark"].startswith("promoted"):
+            summary += review.summary(cluster, plan)
+        return plan, summary
     found = states.of_restore(asdict(plan))
     raise ClusterError(found.problem, found.hint)
 

@@ -7,6 +7,7 @@ systemd unit, which continues if this run is interrupted.
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from pgha.agents.restore.intruder import REVIEW
 from pgha.agents.restore.state import Restore
 from pgha.facts.archive import ArchivedSegment
 from pgha.facts.as_owner import AS_OWNER
@@ -67,7 +68,7 @@ def write_plan(node: Node, plan: RestorePlan) -> Commands:
         # Remove what a finished or canceled restore left, but no former data directory. The plan of
         # a canceled restore stays until the new one replaces it: without a plan, a deploy would
         # start this member although the cluster is stopped.
-        leftovers = [QuoteString(f"{work}/{name}") for name in ("mark", "log", "now")]
+        leftovers = [QuoteString(f"{work}/{name}") for name in ("mark", "log", "now", REVIEW)]
         yield StringCommand(
             f"{AS_OWNER}systemctl stop 'pgha-restore@*.service' && as_owner rm -f", *leftovers,
             *wal_directory.and_remove(node.cluster, restored_dir(node.cluster)),
@@ -187,6 +188,7 @@ def script_files(
     ]  # fmt: skip
     settings = Restore(
         program=SCRIPT, work_dir=work_dir(cluster), data_dir=plan.source,
+        live_dir=cluster.postgresql.data_dir,
         run_dir="/run/pgha-restore", port=cluster.postgresql.port, stanza=stanza,
         pgbackrest=pgbackrest, is_clone=bool(plan.origin), as_of=plan.as_of,
         backups=[*plan.backups],

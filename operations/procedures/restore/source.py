@@ -209,9 +209,10 @@ def clone_source(node: Node) -> BackupSource:
     if repository.as_of or not _has_backups(repository):
         keys = ssh_trust.read_keys_of(member.name, node.platform)
         key = (keys and keys["public_key"]) or "<deploy this cluster first to create the key>"
+        other_way = "After a break-in, see docs/break-in.md first. " if repository.as_of else ""
         raise ClusterError(
             f"{member.name} cannot read backups of {repository.name}",
-            "Deploy this cluster with clone_source, and the original with\n    "
+            f"{other_way}Deploy this cluster with clone_source, and the original with\n    "
             f'clone_readers = [{{"name": "{member.name}", "address": "{member.address}",'
             f' "key": "{key}"}}]',
         )

@@ -17,7 +17,7 @@ import sys
 import time
 from pathlib import Path
 
-from . import isolation, promoted, tools
+from . import intruder, isolation, promoted, tools
 from .state import Restore
 
 NOT_IN_ARCHIVE = 3  # the exit status
@@ -66,8 +66,11 @@ def _restore_backup(restore: Restore, label: str) -> None:
     (data / "patroni.dynamic.json").unlink(missing_ok=True)
     (data / "standby.signal").unlink(missing_ok=True)
     (data / "postgresql.auto.conf").touch()
-    old = f"{OLD_SETTINGS}|archive_" if restore.is_clone else OLD_SETTINGS
-    _delete_lines(data / "postgresql.auto.conf", f"^[# ]*(?i:{old})|pgBackRest")
+    _delete_lines(data / "postgresql.auto.conf", f"^[# ]*(?i:{OLD_SETTINGS})|pgBackRest")
+    if restore.is_suspect:
+        intruder.replace_configuration(restore)
+    elif restore.is_clone:
+        _delete_lines(data / "postgresql.auto.conf", "^[# ]*(?i:archive_)")
     # Patroni writes every recovery_target_* to postgresql.conf, even empty ones. PostgreSQL counts
     # an empty one as a second target and refuses to start.
     _delete_lines(data / "postgresql.conf", "^ *(?i:recovery_target)")
@@ -148,6 +151,8 @@ def _run_until_promoted(restore: Restore) -> list[str]:
         recovery_target_action="promote",
     )
     os.environ["PGOPTIONS"] = tools.session_options(restore.options, restore.data)
+    if restore.is_suspect:
+        os.environ["PGOPTIONS"] += f" {intruder.OPTIONS}"
     while server.poll() is None:
         # Connections are refused until the promotion, since hot_standby is off.
         if tools.succeeds(*restore.psql(), "-c", "CHECKPOINT", stderr=subprocess.DEVNULL):

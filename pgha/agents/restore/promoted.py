@@ -5,7 +5,7 @@ It is done again if the promotion is interrupted.
 
 import os
 
-from . import tools
+from . import intruder, tools
 from .state import Restore
 
 DISABLE = r"""
@@ -24,7 +24,12 @@ FROM pg_subscription JOIN pg_database d ON subdbid = d.oid WHERE subenabled"""
 
 
 def prepare(restore: Restore) -> None:
-    if restore.is_clone:
+    if restore.is_suspect:
+        intruder.record(restore)
+        intruder.disable_event_triggers(restore)
+        _isolate_clone(restore)  # it finds pg_cron's table only while its owner is a superuser
+        intruder.lock_out(restore)
+    elif restore.is_clone:
         _isolate_clone(restore)
     # The publisher of a subscription does not send again what it has sent before the restore.
     elif names := tools.output(*restore.psql(), "-c", SUBSCRIPTIONS):
@@ -42,7 +47,5 @@ def _isolate_clone(restore: Restore) -> None:
     replica = os.environ | {
         "PGOPTIONS": f"{os.environ['PGOPTIONS']} -c session_replication_role=replica"
     }
-    databases = tools.output(*restore.psql(), "-c", restore.list_databases).split()
-    printed = [tools.output(*restore.psql(each), stdin=DISABLE, env=replica) for each in databases]
-    if disabled := [line for lines in printed for line in lines.splitlines()]:
+    if disabled := restore.in_each_database(DISABLE, env=replica):
         restore.log(f"disabled {', '.join(disabled)}")

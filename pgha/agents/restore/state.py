@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from ..common import files
 from . import tools
@@ -11,6 +12,7 @@ from . import tools
 class Restore:
     """What `pgha restore` gives the restored host.
 
+    + data_dir, live_dir: the directory of the restored data, and that of the cluster's data
     + pgbackrest: the command that reads the chosen repository
     + is_clone: whether that is the repository of another cluster, the original
     + as_of: the repository is read as it was at this time. Empty for its present state
@@ -27,6 +29,7 @@ class Restore:
     program: str
     work_dir: str
     data_dir: str
+    live_dir: str
     run_dir: str
     port: int
     stanza: str
@@ -47,6 +50,11 @@ class Restore:
     @property
     def data(self) -> Path:
         return Path(self.data_dir)
+
+    @property
+    def is_suspect(self) -> bool:
+        """Return whether an intruder may have changed the data: see `RestorePlan.is_suspect`."""
+        return self.is_clone and bool(self.as_of)
 
     @property
     def server_log(self) -> Path:
@@ -72,3 +80,9 @@ class Restore:
 
     def psql(self, database: str = "postgres") -> list[str]:
         return [*tools.PSQL, "-h", self.run_dir, "-p", str(self.port), "-d", database]
+
+    def in_each_database(self, sql: str, **options: Any) -> list[str]:
+        """Run SQL in all databases that accept connections, and return the lines that it prints."""
+        databases = tools.output(*self.psql(), "-c", self.list_databases).split()
+        printed = [tools.output(*self.psql(each), stdin=sql, **options) for each in databases]
+        return [line for lines in printed for line in lines.split("\n") if line]

@@ -10,7 +10,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from . import SETTINGS, sealing, status, store, views
+from . import SETTINGS, quarantine, sealing, status, store, views
 from .store import PRESENT, VANISHED, VIEWS, Problem, Repository
 
 
@@ -19,7 +19,7 @@ def run(repositories: list[Repository], may_create: bool = False) -> None:
     for each in repositories:
         try:
             with store.entered(each, may_create) as top:
-                problems = sealing.Pass(each).run(top)
+                problems = _seal(each, top)
                 views.serve_requests(each.number)
                 protection = status.of_store(each.directory, problems)
         except (Problem, OSError) as error:
@@ -30,6 +30,15 @@ def run(repositories: list[Repository], may_create: bool = False) -> None:
             print(f"repository {each.name}: {protection['problem']}", file=sys.stderr)
         result["repositories"][each.name] = protection
     status.write(result)
+
+
+def _seal(repository: Repository, top: int) -> list[str]:
+    if quarantine.has_begun(top):
+        return [f"{repository.directory} belongs to root, as after `pgha quarantine`"]
+    one_pass = sealing.Pass(repository)
+    problems = one_pass.run(top)
+    quarantine.fill_reserve(one_pass.blocks)
+    return problems
 
 
 def stop(repository: Repository) -> None:
@@ -45,7 +54,7 @@ def stop(repository: Repository) -> None:
 
 def build_view(repository: Repository, at: int) -> None:
     with store.entered(repository) as top:
-        sealing.Pass(repository).run(top)
+        _seal(repository, top)
         print(f"{repository.directory}/{store.NAME}/{views.build(at)}")
         status.mark_seen(at)
 
@@ -98,6 +107,7 @@ def _parse_arguments() -> argparse.Namespace:
     # The other actions are for the timer and for pgha.
     actions.add_parser("run")
     actions.add_parser("start")
+    actions.add_parser("quarantine")
     actions.add_parser("stop").add_argument("directory", nargs="?")
     viewing = actions.add_parser("as-of")
     viewing.add_argument("number", type=int)
@@ -128,6 +138,9 @@ def main() -> None:
             numbered = {each.number: each for each in repositories}
             build_view(numbered[arguments.number], arguments.time)
             run(repositories)
+        case "quarantine":
+            for each in repositories:
+                quarantine.begin(each)
         case "run":
             run(repositories)
 

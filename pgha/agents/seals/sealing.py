@@ -25,6 +25,7 @@ from .store import FOLDER, PRESENT, REPLACED, VANISHED, Repository, closing
 MODE = 0o440
 MAX_DEPTH = 12  # a file in a tablespace has 9 levels
 BATCH_SECONDS = 10
+NAMES_PER_BLOCK = 32
 UNFINISHED = ".pgbackrest.tmp"
 LAST_PASS = Path("last-pass")  # its mtime is when that began
 # The name has changed since its folder was listed.
@@ -38,6 +39,7 @@ class Pass:
         self._began = clock()
         self._last_pass = LAST_PASS.stat().st_mtime if LAST_PASS.exists() else None
         self._expiry = expiry.Expiry(repository, clock())
+        self.blocks = 0  # about as many as the folders of a view would take
         self._problems: list[str] = []
         self._departed: list[Path] = []
         tree, stanza = r"(passphrase-\d+/)?", re.escape(repository.stanza)
@@ -63,6 +65,7 @@ class Pass:
     def _compare(self, folder: int, prefix: str, is_finished: bool) -> None:
         """Compare a folder of the repository with its seals. `prefix` is its path and a slash."""
         entries, seals = _list(folder), _list_seals(PRESENT / prefix)
+        self.blocks += 1 + len(seals) // NAMES_PER_BLOCK
         if self._is_backup(prefix):
             is_finished = MANIFEST in entries
         self._take_back([seal for seal in seals.values() if seal.is_file()])

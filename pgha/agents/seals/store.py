@@ -4,6 +4,7 @@
     sealed/vanished/TIME/   backups and WAL that have left the repository before their time
     sealed/replaced/TIME/   other files that have left it, such as the last backup.info
     sealed/as-of/TIME/      views, which the group postgres can read
+    sealed/reserve/         space for views on a full disk
 
 The account postgres can rename this folder within the repository, but cannot change or remove it.
 So it is made the working directory, and all paths below are relative.
@@ -54,16 +55,25 @@ def closing(descriptor: int) -> Iterator[int]:
 
 
 @contextmanager
+def opened(repository: Repository) -> Iterator[int]:
+    """Yield the descriptor of the repository's directory. Root owns one that is in quarantine."""
+    with closing(os.open(repository.directory, FOLDER & ~os.O_NOFOLLOW)) as top:
+        # Wherever a link above it has led, root then changes only what postgres could change.
+        status = os.fstat(top)
+        is_taken = (status.st_uid, status.st_gid) == (0, repository.gid)
+        if status.st_uid != repository.uid and not is_taken:
+            raise Problem(f"{repository.directory} does not belong to postgres")
+        yield top
+
+
+@contextmanager
 def entered(repository: Repository, may_create: bool = False) -> Iterator[int]:
     """Lock the store and work in it; yield the descriptor of the repository's directory.
 
     Only a deploy creates a store. Otherwise, an empty one could silently replace a hidden one.
     """
     with ExitStack() as stack:
-        top = stack.enter_context(closing(os.open(repository.directory, FOLDER & ~os.O_NOFOLLOW)))
-        # Wherever a link above it has led, root then changes only what postgres could change.
-        if os.fstat(top).st_uid != repository.uid:
-            raise Problem(f"{repository.directory} does not belong to postgres")
+        top = stack.enter_context(opened(repository))
         store = _find(top)
         if store is None and not may_create:
             raise Problem(f"{repository.directory}/{NAME} is missing, or does not belong to root")
@@ -102,7 +112,7 @@ def remove_empty_folders(path: Path) -> None:
 def _find(top: int) -> int | None:
     """Open the store, and give it its name back if it was renamed."""
     for name in sorted(os.listdir(top), key=lambda name: name != NAME):
-        if (store := _open_store(top, name)) is not None:
+        if (store := open_store(top, name)) is not None:
             if name != NAME:
                 _vacate(top)
                 os.rename(name, NAME, src_dir_fd=top, dst_dir_fd=top)
@@ -110,7 +120,8 @@ def _find(top: int) -> int | None:
     return None
 
 
-def _open_store(top: int, name: str) -> int | None:
+def open_store(top: int, name: str) -> int | None:
+    """Return a descriptor if this name in the repository is the store."""
     with suppress(OSError), closing(os.open(name, FOLDER, dir_fd=top)) as folder:
         if _is_roots(folder) and os.access(PRESENT, os.F_OK, dir_fd=folder):
             return os.dup(folder)

@@ -240,3 +240,17 @@ def clone(
     more = ["--dry"] if preview else []
     target, as_of = _target(target, before, confirm) or "latest", _fixed(as_of, confirm)
     run("clone", {"target": target, "as_of": as_of, "confirm": confirm, **data}, *more)
+
+
+@command(HEADING)
+@options("confirm")
+def quarantine(confirm: str | None) -> None:
+    """After a break-in, lock the cluster out of its backups.
+
+    This ends all backups, and lets the hosts in `clone_readers` read the existing ones. It connects
+    only to the repository host. `pgha docs break-in` has all steps.
+
+    \b
+        pgha quarantine
+    """
+    run("quarantine", {"confirm": confirm})
