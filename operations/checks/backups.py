@@ -8,7 +8,6 @@ from shlex import quote
 
 from pyinfra import state
 
-from pgha.agents.seals.store import NAME as SEALED
 from pgha.facts.files import FilesAndUnits, UnitState
 from pgha.facts.pgbackrest import (
     DAMAGED_CATALOG,
@@ -150,16 +149,27 @@ def _damage_problems(damage: Damage) -> list[str]:
 def _repair(repository: settings.Repository, problems: str) -> list[str]:
     """Return what to do about damage in a repository."""
     if "Permission denied" in problems and isinstance(repository, settings.Posix):
-        # Sealed files must keep their owner and mode.
-        others = rf"-name {SEALED} -prune -o ! -type l ! \( -user root -group postgres -perm 440 \)"
-        changes = "-execdir chown -h postgres: {} + -execdir chmod u+rwX {} +"
-        repair = f"{VERBATIM}sudo find {quote(repository.path)} {others} {changes}"
+        repair = VERBATIM + _give_back(repository.path)
         return [f"On the host of that directory, run:\n{repair}\n"]
     if "cannot be restored" in problems:
         return [inspection.hint(repository.name)]
     if DAMAGED_CATALOG.search(problems) or NO_BACKUP in problems or "of a link" in problems:
         return ['See "A backup is damaged" in docs/backups.md.']
     return []
+
+
+def _give_back(path: str) -> str:
+    """Return a command that gives postgres a repository, except for the seals.
+
+    postgres can rename root's store within the directory, so only its owner identifies it. chmod
+    follows links, so it does not run as root.
+    """
+    roots = "-user root -group postgres"
+    store = f"-type d {roots} ! -path {quote(f'{path}/*/*')}"
+    unsealed = rf"! -type l ! \( {roots} -perm 440 \)"
+    chown = r"\( -user postgres -o -execdir chown -h postgres: {} \; \)"
+    chmod = "-exec runuser -u postgres -- chmod u+rwX {} +"
+    return f"sudo find {quote(path)} {store} -prune -o {unsealed} {chown} {chmod}"
 
 
 def _unit_problems(units: Mapping[str, UnitState] | None, causes: Mapping[str, str]) -> list[str]:

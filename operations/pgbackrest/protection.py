@@ -10,7 +10,6 @@ from pydantic import TypeAdapter
 from pyinfra import host, state
 
 from pgha.facts.bucket import HttpsResponse
-from pgha.facts.patroni import PatroniStatus
 from pgha.model.cluster import Cluster, Node
 from pgha.model.deploy.record import Record
 from pgha.model.errors import ClusterError
@@ -23,12 +22,12 @@ from pgha.model.settings.stores import AnyBucket, Bucket
 from pgha.model.tls import utc_now
 from pgha.operations import operation, run
 from pgha.operations.util import failures
-from pgha.operations.util.reading import read, read_if_up
+from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import per_run
 
 SECONDS = 5  # for a request. The first one without an answer ends the test of its bucket.
 
-_is_repair_by_host = per_run(dict[str, bool])  # it has only the host that tests
+_testers = per_run(set[str])  # the one host that tests after this deploy
 
 
 def buckets(cluster: Cluster) -> list[BucketRepository]:
@@ -57,30 +56,34 @@ def examine(node: Node, bucket: BucketRepository, secrets: Secrets, writes: bool
         )  # fmt: skip
         return Response(output or "")
 
-    return bucket_protection.examine(bucket, keys, node.cluster.stanza, send, writes)
+    return bucket_protection.examine(bucket, keys, send, writes)
 
 
-def begin_deploy(node: Node, secrets: Secrets, applied: Record) -> None:
-    """Raise ClusterError for an unprotected bucket that this deploy would begin to use.
+def refuse_new(node: Node, secrets: Secrets, applied: Record) -> None:
+    """Raise ClusterError for an unprotected bucket that this run would begin to use.
 
     + applied: the record of any host of the cluster; it is empty for a new cluster
     """
     cluster = node.cluster
-    # Other tasks include a deploy, and a restore follows a bootstrap. None of them may wait.
-    is_deploy = run.task().name == "deploy" and not run.options().bootstrap
-    if not (is_deploy and buckets(cluster) and run.first_of(cluster.backup_hosts)):
-        return
-    _is_repair_by_host()[node.name] = is_repair = bool(applied.version) and _is_repair(node)
     for bucket in buckets(cluster):
-        if is_repair or bucket.url in _urls_in(applied):
+        if bucket.url in _urls_in(applied):
             continue
         if flaw := examine(node, bucket, secrets, writes=not run.is_preview()).flaw:
             raise bucket_protection.refusal(bucket, flaw, cluster.pgbackrest.unprotected)
 
 
+def begin_deploy(node: Node, secrets: Secrets, applied: Record) -> None:
+    # Other tasks include a deploy, and a restore follows a bootstrap. None of them may wait.
+    is_deploy = run.task().name == "deploy" and not run.options().bootstrap
+    if is_deploy and buckets(node.cluster) and run.first_of(node.cluster.backup_hosts):
+        _testers().add(node.name)
+        refuse_new(node, secrets, applied)
+
+
 def finish_deploy(node: Node, secrets: Secrets) -> None:
-    if node.name in _is_repair_by_host():
-        try_keys(node=node, secrets=secrets, is_repair=_is_repair_by_host()[node.name])
+    if node.name in _testers():
+        is_repair = bool(run.options().replaced_hosts or run.options().new_data)
+        try_keys(node=node, secrets=secrets, is_repair=is_repair)
 
 
 @operation("Test whether the keys can destroy backups")
@@ -101,18 +104,6 @@ def try_keys(node: Node, secrets: Secrets, is_repair: bool) -> None:
             done = ["The deploy has made all its changes."]
             failures.postponed().append(ClusterError(error.problem, error.hint, done))
     host.noop("this changes nothing on the hosts")
-
-
-def _is_repair(node: Node) -> bool:
-    """Return whether something of a cluster that was deployed is lost, missing or replaced."""
-    cluster, options, active = node.cluster, run.options(), run.active_hosts()
-    if options.replaced_hosts or options.new_data or options.new_repository:
-        return True
-    if any(each.name not in active for each in cluster.hosts):
-        return True
-    first = cluster.postgres_members[0].name
-    members = read_if_up(PatroniStatus, first, urls=cluster.rest_urls)
-    return not members or not all(member.is_healthy for member in members)
 
 
 def _urls_in(applied: Record) -> list[str]:

@@ -16,7 +16,14 @@ from pgha.model.settings.repositories import MAIN
 from pgha.model.systems.extensions import PRELOAD
 from pgha.model.systems.sizing import kilobytes
 from pgha.operations import Commands, operation, run
-from pgha.operations.pgbackrest import inspection, repositories, restore_agent, site, turns
+from pgha.operations.pgbackrest import (
+    inspection,
+    protection,
+    repositories,
+    restore_agent,
+    site,
+    turns,
+)
 from pgha.operations.pgbackrest.repositories import RESTORE_TEST_CONFIG
 from pgha.operations.util import files, programs
 from pgha.operations.util.files import Directory, File
@@ -155,6 +162,10 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
         inspections={
             each.name: f"{INSPECT} {inspection.arguments(cluster, number)}"
             for number, each in repositories.by_number(cluster).items()
+        },
+        buckets={
+            repositories.find_number(cluster, each.name): each
+            for each in protection.buckets(cluster)
         },
         backup_units={
             each.name: turns.unscheduled_unit(cluster, f"{repositories.service_name(each)}@diff")

@@ -41,6 +41,8 @@ def describe(url: str, given: Mapping[str, str | None], asks: bool) -> dict[str,
         bucket["endpoint"] = answer("endpoint", "")
     if asks and click.confirm("Do the hosts have a role for it, instead of keys?", err=True):
         bucket["key_type"] = "auto"
+    elif kind == "azure":
+        bucket["key_type"] = "sas"  # a deploy refuses the account's key, which cannot be limited
     try:
         BUCKETS[kind].model_validate(bucket)
     except ValidationError as error:
@@ -55,6 +57,8 @@ def write_keys(bucket: Mapping[str, str], path: Path, asks: bool) -> list[Path]:
     keys = dict.fromkeys([*model.keys, *model.key_files], "")
     if path.exists() or not keys:
         return []
+    if bucket.get("key_type") == "sas":
+        click.echo("The key must be a SAS of the container, with the permissions rcwdl.", err=True)
     if asks:
         for name in model.keys:
             question = f"The bucket's {name}, or nothing to add it later"

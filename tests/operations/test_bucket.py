@@ -61,7 +61,7 @@ def test_a_role_needs_no_keys(bucket: dict[str, str]) -> None:
     ("url", "bucket"),
     [
         ("S3://backups/", BUCKET | {"endpoint": "s3.eu.amazonaws.com"}),
-        ("azure://acme/backups", AZURE),
+        ("azure://acme/backups", AZURE | {"key_type": "sas"}),
         ("gs://backups/a/b/", GCS),
     ],
 )

@@ -99,6 +99,19 @@ def test_a_bucket(buckets: Any, info: Any, status: str, evidence: str) -> None:
     expect(protection.evaluate(cluster_with(**WITH_BUCKET), None, info, buckets), status, evidence)
 
 
+def test_a_rotated_bucket_says_which_backups_it_means() -> None:
+    cluster, buckets = cluster_with(**WITH_BUCKET), {"main": Protection()}
+    outcome = protection.evaluate(cluster, None, BACKUPS, buckets, ["main"])
+    expect(outcome, "ok", "with the present passphrase")
+    assert "pgha rotate" in protection.evaluate(cluster, None, None, buckets, ["main"]).hint
+
+
+def test_a_bucket_protects_the_backups_of_a_database_host() -> None:
+    groups = {**dict.fromkeys(FIVE_HOSTS, ()), "node1": ALL}
+    cluster = cluster_with(groups=groups, pgbackrest_repositories=[OFFSITE])
+    expect(protection.evaluate(cluster, last_pass(), BACKUPS, {"offsite": Protection()}), "ok")
+
+
 def test_the_worst_repository_decides() -> None:
     cluster = cluster_with(pgbackrest_repositories=[OFFSITE, ELSEWHERE])
     outcome = protection.evaluate(cluster, last_pass(), BACKUPS, {"offsite": Protection("a flaw")})
@@ -113,17 +126,34 @@ def test_a_refusal_has_the_policy_of_the_manual_and_keeps_other_names() -> None:
     assert 'pgbackrest_unprotected = ["nas", "offsite"]' in error.hint
 
 
-def examine(bucket: S3 | Azure, keys: dict[str, str], **responses: str) -> Protection:
+def examine(
+    bucket: S3 | Azure, keys: dict[str, str], writes: bool = False, **responses: str
+) -> Protection:
     """Test a service that answers each method in one way, also to anonymous requests."""
 
     def send(request: Request, is_anonymous: bool = False) -> Response:
         return Response(f"HTTP/1.1 {responses[request.method]}")
 
-    return bucket_protection.examine(bucket, keys, "pgha", send, writes=False)
+    return bucket_protection.examine(bucket, keys, send, writes)
 
 
 def test_a_role_is_not_tested() -> None:
     assert "role" in examine(S3.model_validate(OFFSITE), {}).doubt
+
+
+@pytest.mark.parametrize(
+    ("deletion", "outcome"),
+    [
+        ("204", Protection(bucket_protection.DELETES)),
+        (
+            "403\n\n<Code>AccessDenied</Code>",
+            Protection(doubt="could not write pgha-probe (HTTP 403)"),
+        ),
+    ],
+)
+def test_a_flaw_outweighs_a_failed_write(deletion: str, outcome: Protection) -> None:
+    responses = {"GET": "403", "HEAD": "404", "PUT": "403", "DELETE": deletion}
+    assert examine(S3.model_validate(OFFSITE), {"key": "k"}, True, **responses) == outcome
 
 
 def test_a_service_that_validates_before_it_tests_permissions_is_not_refused() -> None:
@@ -148,7 +178,7 @@ def test_a_sas_of_a_container_with_versions(token: str, flaw: str, doubt: str) -
     settings = {key: OFFSITE[key] for key in ("name", "path", "retention_days", "full_schedule")}
     settings |= {"type": "azure", "account": "a", "container": "c", "key_type": "sas"}
     bucket = Azure.model_validate(settings)
-    head = "200\nLast-Modified: Sun, 01 Mar 2026 12:00:00 GMT\nx-ms-version-id: 2026-03-01T12:00Z"
+    head = "200\nx-ms-version-id: 2026-03-01T12:00Z"
     outcome = examine(bucket, {"key": token}, HEAD=head)
     assert (outcome.flaw, outcome.doubt) == (flaw, doubt)
 
@@ -174,29 +204,23 @@ def test_how_a_deploy_ends(monkeypatch, capsys, name: str, text: str, status: li
     ("situation", "is_refused"),
     [
         ({}, True),
-        ({"applied": Record(), "is_healthy": False}, True),
+        ({"applied": Record()}, True),
         ({"applied": Record(), "options": {"bootstrap": "empty"}}, False),
         ({"had": [OFFSITE]}, False),
         ({"had": [OFFSITE | {"path": "/old"}]}, True),
-        ({"is_healthy": False}, False),
-        ({"excluded": "node3"}, False),
-        ({"options": {"new_repository": "yes"}}, False),
-        ({"options": {"replaced_hosts": "node3"}}, False),
+        ({"options": {"new_repository": "yes"}}, True),
+        ({"had": [OFFSITE], "options": {"new_repository": "yes"}}, False),
         ({"task": "rotate passwords"}, False),
         ({"task": "remove"}, False),
     ],
 )
-def test_only_a_new_bucket_stops_a_deploy_and_never_a_repair(monkeypatch, situation, is_refused):
+def test_only_a_new_bucket_stops_a_deploy(monkeypatch, situation, is_refused):
     node: Any = SimpleNamespace(cluster=cluster_with(pgbackrest_repositories=[OFFSITE]), name="a")
     before = recorded(cluster_with(pgbackrest_repositories=situation.get("had", [])))
-    active = [host.name for host in node.cluster.hosts if host.name != situation.get("excluded")]
-    member = SimpleNamespace(is_healthy=situation.get("is_healthy", True))
     monkeypatch.setattr(run, "task", lambda: TASKS[situation.get("task", "deploy")])
     monkeypatch.setattr(run, "options", lambda: Options(**situation.get("options", {})))
-    monkeypatch.setattr(run, "active_hosts", lambda: active)
     monkeypatch.setattr(run, "first_of", lambda _: True)
-    monkeypatch.setattr(deploys, "_is_repair_by_host", dict)
-    monkeypatch.setattr(deploys, "read_if_up", lambda *_, **__: [member])
+    monkeypatch.setattr(deploys, "_testers", set)
     monkeypatch.setattr(deploys, "examine", lambda *_, **__: Protection("a flaw"))
     applied = situation.get("applied", Record(settings=before, version="1"))
     with pytest.raises(ClusterError, match="a flaw") if is_refused else nullcontext():

@@ -229,6 +229,33 @@ def test_the_alerts_of_the_seals(up, last_pass, vanished, alerts, tmp_path: Path
     assert run(tmp_path, QUIET | series, {"1d": alerts}) == ""
 
 
+@pytest.mark.parametrize(
+    ("series", "fires"),
+    [
+        ({"a": "-9000x9 90000x9"}, True),
+        ({"a": "80000x9 90000x9"}, True),  # a young cluster
+        ({"a": "-9000x9 Inf Inf Inf Inf Inf Inf"}, True),
+        ({"a": "-9000x9 0x9"}, False),  # an expiry
+        ({"a": "Inf Inf 90000x19"}, False),  # the first backup
+        ({"a": "-9000x9 stale", "a/passphrase-2": "_x9 Inf 90000x9"}, False),
+    ],
+)
+def test_a_bucket_that_loses_its_oldest_backup_pages(series, fires: bool, tmp_path: Path) -> None:
+    (tmp_path / "rules.yml").write_text(RULES)
+    metric = "pgha_check_retention_covered_timestamp_seconds"
+    inputs = {f'{metric}{{{CHECK}, location="{name}"}}': series[name] for name in series}
+    inputs[f"pgha_check_finished_timestamp_seconds{{{CHECK}}}"] = "0+60x20"
+    query = 'group(count_over_time(ALERTS{alertname="BackupsVanished"}[15m]))'
+    samples = [{"labels": "{}", "value": 1}] * fires
+    test = {
+        "input_series": [{"series": name, "values": inputs[name]} for name in inputs],
+        "promql_expr_test": [{"expr": query, "eval_time": "15m", "exp_samples": samples}],
+    }
+    document = {"rule_files": ["rules.yml"], "tests": [{"interval": "1m", **test}]}
+    (tmp_path / "test.yml").write_text(yaml.safe_dump(document))
+    assert subprocess.run([PROMTOOL, "test", "rules", tmp_path / "test.yml"]).returncode == 0
+
+
 def test_no_alert_waits_for_the_seals_of_an_unprotected_repository(tmp_path: Path) -> None:
     rules = server.alerts(cluster_with(pgbackrest_unprotected=["main"]))
     series = QUIET | {f'up{{{REPOSITORY}, job="node"}}': (1, 1)}

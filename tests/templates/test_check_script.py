@@ -3,18 +3,26 @@
 import os
 import shutil
 import subprocess
+from collections.abc import Mapping
 from pathlib import Path
 
 import pytest
 
+from pgha.model.settings.repositories import S3
 from pgha.operations.util import files
-from tests.support.clusters import cluster_with
+from tests.support.clusters import OFFSITE, cluster_with
 
 LABEL = "20250105-010000F_20250106-010000D"
 
 
 def check(
-    folder: Path, action: str, job: str, output: str = "", status: int = 0, result: str = ""
+    folder: Path,
+    action: str,
+    job: str,
+    output: str = "",
+    status: int = 0,
+    result: str = "",
+    buckets: Mapping[int, S3] = {},
 ) -> subprocess.CompletedProcess[str]:
     """Run pgha-check with fake programs that print `output` and exit with `status`."""
     (folder / f"run-{job}").mkdir(exist_ok=True)
@@ -30,10 +38,12 @@ def check(
         numbers={"verify": 1, "verify-offsite": 2},
         scheduled=["verify"],
         inspections={"main": "inspect-backups pgha 1"},
+        buckets=buckets,
         backup_units={"main": "backup@diff", "offsite": "backup-offsite@diff"},
     )
     text = text.replace("/run/pgha-check-", f"{folder}/run-").replace("/var/metrics", str(folder))
     text = text.replace("/etc/systemd/system", str(folder))
+    text = text.replace("/etc/pgbackrest.conf", f"{folder}/pgbackrest.conf")
     for name, script in {
         "pgbackrest": f'echo "$*" >>log\necho "{output}"\n[ "$3" = check ] || exit {status}'
         "\n[ ! -e down ]",
@@ -110,6 +120,20 @@ def test_the_intact_backups_of_each_repository_are_reported(
     labels = '{stanza="pgha",check="archive",repository="main"}'
     expected = [f"pgha_check_{metric.replace(' ', f'{labels} ')}" for metric in metrics]
     assert [line for line in lines if "repository=" in line] == expected
+
+
+@pytest.mark.parametrize(
+    ("info", "values"),
+    [('{"stop":70},{"stop":800}', [70 + 60 * 86400]), ('{"code":2}', ["+Inf"]), ('"code":99', [])],
+)
+def test_the_oldest_backup_of_a_bucket_is_reported(tmp_path: Path, info: str, values) -> None:
+    (tmp_path / "pgbackrest.conf").write_text("repo1-path=/a\nrepo2-path=/pgha/passphrase-3\n")
+    bucket = S3.model_validate(OFFSITE)
+    check(tmp_path, "report", "archive", info.replace('"', r"\""), buckets={2: bucket})
+    lines = (tmp_path / "pgha_check_archive.prom").read_text().splitlines()
+    labels = f'location="{bucket.url}/passphrase-3",retention_days="60"}}'
+    found = [line.partition('"offsite",')[2] for line in lines if "location=" in line]
+    assert found == [f"{labels} {value}" for value in values]
 
 
 @pytest.mark.parametrize("status", [0, 2, 3, 4])

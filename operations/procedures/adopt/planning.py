@@ -15,6 +15,7 @@ from pgha.model.tasks import command
 from pgha.model.text import bullets
 from pgha.model.tls import CA_FILE
 from pgha.operations import packages, preflight, run
+from pgha.operations.pgbackrest import protection
 from pgha.operations.postgresql import unlogged
 from pgha.operations.preflight import (
     announcement,
@@ -70,6 +71,8 @@ def check() -> tuple[Node, Secrets, Adoption]:
         announcement.prepare(node)
         if node.takes_backups:
             bucket.refuse(node, secrets_to_deploy()[0], applied)
+        if run.first_of(node.cluster.backup_hosts):
+            protection.refuse_new(node, secrets_to_deploy()[0], record.Record())
         if run.is_preview():
             trial.preview(node)
     _checked().add(node.name)

@@ -1,14 +1,14 @@
 """Whether the keys of a bucket can destroy backups: the requests that try it, and the remedy.
 
-The only file that they write or delete is PROBE. It is written again only if it has no version, or
-if versions may have been suspended since, so its versions do not pile up.
+The only file that they write or delete is PROBE. In S3, it is written again only if it has no
+version or the keys cannot read the versioning, so its versions do not pile up.
 """
 
 import json
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from email.utils import parsedate_to_datetime
+from functools import partial
 from typing import Protocol
 from urllib.parse import parse_qs, quote
 
@@ -48,9 +48,11 @@ class _Doubt(Exception):
     """A response does not say whether the keys have a permission."""
 
 
-def examine(
-    bucket: S3 | Azure, keys: Mapping[str, str], stanza: str, send: Send, writes: bool
-) -> Protection:
+class _Silence(Exception):
+    """The bucket does not answer, so more requests would only take time."""
+
+
+def examine(bucket: S3 | Azure, keys: Mapping[str, str], send: Send, writes: bool) -> Protection:
     """Test a bucket. This changes nothing there, except for PROBE if it `writes`."""
     if not keys:
         return Protection(doubt="pgha cannot test the role of an instance")
@@ -58,38 +60,41 @@ def examine(
     def ask(request: Request) -> Response:
         response = send(request)
         if not response.status or response.status in ("500", "502", "503", "504"):
-            raise _Doubt("the bucket does not answer")
+            raise _Silence
         return response
 
     try:
         if isinstance(bucket, Azure):
-            return _of_azure(bucket, keys["key"], stanza, ask, writes)
-        if flaw := _versions_flaw(bucket, stanza, ask, writes) or _deletion_flaw(ask):
-            return Protection(flaw)
-        for name, title in SETTINGS.items():
-            if _may_change(name, send):
-                return Protection(f"the keys can change the bucket's {title}")
-        return _of_lifecycle(bucket, ask(Request("GET", query="lifecycle=")))
+            return _of_azure(bucket, keys["key"], ask, writes)
+        return _of_s3(bucket, ask, send, writes)
     except _Doubt as doubt:
         return Protection(doubt=str(doubt))
+    except _Silence:
+        return Protection(doubt="the bucket does not answer")
 
 
 Ask = Callable[[Request], Response]
 
 
+def _of_s3(bucket: S3, ask: Ask, send: Send, writes: bool) -> Protection:
+    """A test without a result does not end the others, since a flaw outweighs a doubt."""
+    doubts = []
+    for test in (partial(_versions_flaw, bucket, ask, writes), partial(_deletion_flaw, ask)):
+        try:
+            if flaw := test():
+                return Protection(flaw)
+        except _Doubt as doubt:
+            doubts.append(str(doubt))
+    for name, title in SETTINGS.items():
+        if _may_change(name, send):
+            return Protection(f"the keys can change the bucket's {title}")
+    lifecycle = _of_lifecycle(bucket, ask(Request("GET", query="lifecycle=")))
+    return Protection(doubt=doubts[0]) if doubts and not lifecycle.flaw else lifecycle
+
+
 def _version(response: Response) -> str:
     version = response.first(r"^x-(?:amz|ms)-version-id: (.*)")
     return version if response.status.startswith("2") and version != "null" else ""
-
-
-def _newest(stanza: str, probe: Response, ask: Ask) -> Response | None:
-    """Return PROBE or the catalog of the backups, whichever was written last."""
-    catalog = ask(Request("HEAD", f"backup/{stanza}/backup.info"))
-    return max(
-        (file for file in (probe, catalog) if file.status == "200"),
-        key=lambda file: parsedate_to_datetime(file.first(r"^last-modified: (.*)")),
-        default=None,
-    )
 
 
 def _write_probe(headers: Mapping[str, str], ask: Ask) -> Response:
@@ -100,21 +105,18 @@ def _write_probe(headers: Mapping[str, str], ask: Ask) -> Response:
     return response
 
 
-def _versions_flaw(bucket: S3, stanza: str, ask: Ask, writes: bool) -> str:
+def _versions_flaw(bucket: S3, ask: Ask, writes: bool) -> str:
     """Return a flaw if new files get no versions, or if that of PROBE can be deleted."""
     setting = ask(Request("GET", query="versioning="))
     is_readable = bool(setting.status == "200" and setting.first("<(VersioningConfiguration)"))
     if is_readable and setting.first(r"<Status>(\w+)") != "Enabled":
         return NO_VERSIONS
-    if is_readable and not writes:
+    if not writes:
+        if not is_readable:
+            raise _Doubt("the keys cannot read the bucket's versioning")
         return ""
     probe = ask(Request("HEAD", PROBE))
-    newest = probe if is_readable else _newest(stanza, probe, ask)
-    if not writes:
-        if newest is None:
-            raise _Doubt("the keys can read neither the bucket's versioning nor a file")
-        return "" if _version(newest) else NO_VERSIONS
-    if not (_version(probe) and newest and _version(newest)):
+    if not (is_readable and _version(probe)):
         kms = {
             "x-amz-server-side-encryption": "aws:kms",
             "x-amz-server-side-encryption-aws-kms-key-id": bucket.kms_key or "",
@@ -153,7 +155,7 @@ def _may_change(setting: str, send: Send) -> bool:
     request = Request("PUT", query=f"{setting}=", body="<\r\n")
     response = send(request)
     if not response.status:
-        raise _Doubt("the bucket does not answer")
+        raise _Silence
     return response.code.startswith("Malformed") and send(request, True).status == "403"
 
 
@@ -179,7 +181,7 @@ def _of_lifecycle(bucket: S3, response: Response) -> Protection:
     return Protection(expiry=expiry)
 
 
-def _of_azure(bucket: Azure, key: str, stanza: str, ask: Ask, writes: bool) -> Protection:
+def _of_azure(bucket: Azure, key: str, ask: Ask, writes: bool) -> Protection:
     """A SAS lists its permissions itself. Only the account's owner can change the versioning."""
     if bucket.key_type == "shared":
         return Protection("the key of the account can delete versions")
@@ -189,12 +191,11 @@ def _of_azure(bucket: Azure, key: str, stanza: str, ask: Ask, writes: bool) -> P
         return Protection("the SAS can delete versions")
     if "d" in permissions and "c" in token.get("srt", ""):
         return Protection("the SAS can delete the container")
-    newest = _newest(stanza, ask(Request("HEAD", PROBE)), ask)
-    if writes and not (newest and _version(newest)):
-        newest = _write_probe({"x-ms-blob-type": "BlockBlob"}, ask)
-    if newest is None:
-        raise _Doubt("the SAS can read no file")
-    if not _version(newest):
+    blob = {"x-ms-blob-type": "BlockBlob"}
+    probe = _write_probe(blob, ask) if writes else ask(Request("HEAD", PROBE))
+    if not probe.status.startswith("2"):
+        raise _Doubt(f"could not read {PROBE}, which a deploy writes")
+    if not _version(probe):
         return Protection(NO_VERSIONS)
     if not permissions:
         raise _Doubt("the SAS has its permissions from a stored policy")

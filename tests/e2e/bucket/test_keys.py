@@ -39,19 +39,13 @@ def examine(bucket: S3 | Azure, keys: dict[str, str], writes: bool = True) -> Pr
         command = HttpsResponse().command(*bucket_requests.address(bucket)[:2], bucket.ca_file)
         return Response(bed.on("node3", str(command), stdin=text))
 
-    return bucket_protection.examine(bucket, keys, "shop", send, writes)
+    return bucket_protection.examine(bucket, keys, send, writes)
 
 
 def new_bucket(options: str = "--with-lock") -> S3:
-    """Return a bucket of MinIO that has a catalog."""
     name = uuid4().hex
     MINIO.client(f"mb {options} store/{name}")
-    write_catalog(name)
     return S3.model_validate(MINIO.settings | REPOSITORY | {"bucket": name})
-
-
-def write_catalog(name: str) -> None:
-    MINIO.client(f"cp -q /etc/hostname store/{name}/pgha/backup/shop/backup.info")
 
 
 def keys_for(bucket: S3, more: Sequence[str] = (), reads_settings: bool = True) -> dict[str, str]:
@@ -71,17 +65,21 @@ def probes(bucket: S3) -> int:
     return MINIO.client(f"ls --recursive --versions store/{bucket.bucket}").count("pgha-")
 
 
-@pytest.mark.parametrize(
-    ("reads_settings", "expiry"), [(True, "never expire"), (False, "cannot read when")]
-)
-def test_the_policy_protects_and_one_probe_is_enough(reads_settings: bool, expiry: str) -> None:
+def test_the_policy_protects_and_one_probe_is_enough() -> None:
     bucket = new_bucket().model_copy(update={"kms_key": KMS_KEY})
-    keys = keys_for(bucket, reads_settings=reads_settings)
+    keys = keys_for(bucket)
     for writes, count in ((False, 0), (True, 1), (True, 1), (False, 1)):
         protection = examine(bucket, keys, writes)
         assert (protection.flaw, protection.doubt, probes(bucket)) == ("", "", count)
-        assert expiry in protection.expiry
+        assert "never expire" in protection.expiry
     assert "SSE-KMS" in MINIO.client(f"stat store/{bucket.bucket}/pgha/{PROBE}")
+
+
+def test_only_a_deploy_can_test_keys_that_cannot_read_the_settings() -> None:
+    bucket = new_bucket()
+    keys = keys_for(bucket, reads_settings=False)
+    assert "cannot read when" in examine(bucket, keys).expiry
+    assert "versioning" in examine(bucket, keys, writes=False).doubt
 
 
 @both_ways
@@ -92,14 +90,12 @@ def test_unlimited_keys_can_delete_versions(writes: bool) -> None:
     assert examine(bucket, ROOT, writes) == Protection(DELETES)
 
 
-@both_ways
-@pytest.mark.parametrize("reads_settings", [True, False])
+@pytest.mark.parametrize(("reads_settings", "writes"), [(True, True), (True, False), (False, True)])
 @pytest.mark.parametrize("is_suspended", [False, True])
 def test_a_bucket_without_versions(is_suspended: bool, reads_settings: bool, writes: bool) -> None:
     bucket = new_bucket("--with-versioning" if is_suspended else "")
     if is_suspended:
         MINIO.client(f"version suspend store/{bucket.bucket}")
-        write_catalog(bucket.bucket)
     keys = keys_for(bucket, reads_settings=reads_settings)
     for _ in range(2):
         assert examine(bucket, keys, writes) == Protection(NO_VERSIONS)

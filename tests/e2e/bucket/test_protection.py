@@ -12,6 +12,7 @@ from tests.e2e.support.stores import BUCKET, MINIO, SECRET, USER
 
 pytestmark = pytest.mark.long
 SHOP = BucketCluster("shop", ["node1"])
+METRICS = "/var/lib/pgha/metrics"
 UNLIMITED = {"key": USER, "key_secret": SECRET}
 PROBLEM = f"could destroy the backups in s3://{BUCKET}/pgha: the keys can delete versions"
 
@@ -50,6 +51,30 @@ def test_a_new_cluster_is_refused_and_works_with_the_printed_policy() -> None:
     assert probes() == 1
 
 
+def test_an_early_expiry_moves_the_metric_of_the_alert() -> None:
+    def covered() -> int:
+        command = f"systemctl start pgha-check@archive; cat {METRICS}/pgha_check_archive.prom"
+        (value,) = re.findall(r"retention_covered.*} (\d+)", bed.on("node1", command))
+        return int(value)
+
+    before = covered()
+    SHOP.run("pgha backup full")
+    assert covered() == before
+    bed.on("node1", "flock /data/pgha-restore-test true")  # the first restore test
+    SHOP.pgbackrest("expire --repo1-retention-full-type=count --repo1-retention-full=1")
+    assert covered() > before
+
+
+def test_another_bucket_is_refused() -> None:
+    SHOP.configure(pgbackrest_bucket=MINIO.settings | {"path": "/pgha/other"})
+    SHOP.add_keys("main", UNLIMITED)
+    refusal = SHOP.refused("pgha deploy -y --new-repository")
+    SHOP.configure(pgbackrest_bucket=MINIO.settings)
+    SHOP.add_keys("main", {"key": "printed", "key_secret": SECRET})
+    assert "/pgha/other: the keys can delete versions" in refusal
+    assert "/pgha/other" not in bed.on("node1", "cat /etc/pgbackrest.conf")
+
+
 def test_an_additional_bucket_is_refused_before_any_change() -> None:
     more = {"name": "offsite", "path": "/second", "retention_days": 7, "full_schedule": "weekly"}
     SHOP.configure(pgbackrest_repositories=[MINIO.settings | more])
@@ -72,10 +97,10 @@ def test_a_running_cluster_gets_its_changes_and_then_the_error() -> None:
     assert re.match("failed: .*the keys can delete versions", protection())
 
 
-def test_a_repair_and_a_renewal_succeed() -> None:
+def test_neither_a_repair_nor_a_renewal_waits() -> None:
     assert PROBLEM not in SHOP.run("pgha rotate certificates -y")
     bed.on("node1", "systemctl stop patroni")
-    assert re.search(f"WARNING: .*{PROBLEM}", SHOP.run("pgha deploy -y"))
+    assert PROBLEM in SHOP.refused("pgha deploy -y")
     SHOP.wait_writing()
 
 
