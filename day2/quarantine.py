@@ -11,5 +11,5 @@ from pgha.operations.procedures import quarantine
 
 node, secrets = quarantine.check()
 
-quarantine.lock_out()
+quarantine.lock_out(node=node)
 clones.deploy_readers(node, secrets)

@@ -4,8 +4,10 @@ The members are hostile or gone, and so is the account postgres there. Nothing h
 member, runs as that account, or reads one of its files.
 """
 
+from pyinfra import state
 from pyinfra.api import StringCommand
 
+from pgha.agents.seals.store import NAME
 from pgha.facts.seals import SCRIPT
 from pgha.model.cluster import Node
 from pgha.model.errors import ClusterError
@@ -16,7 +18,9 @@ from pgha.operations.pgbackrest import clones
 from pgha.operations.preflight import changes, secrets_id
 from pgha.operations.preflight.confirm import require_confirmation
 from pgha.operations.secrets import require_secrets
+from pgha.operations.util import files
 from pgha.operations.util.errors import report_errors
+from pgha.operations.util.screen import say
 
 # What could start a process as postgres. The seals provide the views, so their timer stays.
 DISABLE_UNITS = (
@@ -41,6 +45,7 @@ def check() -> tuple[Node, Secrets]:
     changes.require_cluster(node, node.name)
     rows = [
         ("ends", "all archiving, backups and expiry, and all processes and logins of postgres"),
+        ("undo", "none"),
         ("readers", ", ".join(each.name for each in cluster.clone.readers) or "none"),
     ]
     require_confirmation(cluster.general.name, ["", f"Quarantine of {node.name}", *fields(rows)])
@@ -48,7 +53,7 @@ def check() -> tuple[Node, Secrets]:
 
 
 @operation("Lock out the account postgres")
-def lock_out() -> Commands:
+def lock_out(node: Node) -> Commands:
     """End all that postgres and earlier readers run, and give the repositories to root."""
     yield StringCommand(f"{DISABLE_UNITS} && {END_PROCESSES}")
     # This also frees some space, which the next commands need if the disk is full.
@@ -56,3 +61,9 @@ def lock_out() -> Commands:
     yield clones.REMOVE_READERS
     # sshd, cron and systemd's user manager all refuse an account that has expired.
     yield StringCommand(f"usermod --expiredate 1 postgres && {END_PROCESSES}")
+    if state.is_executing:
+        stores = {f"{each.path}/{NAME}": each for each in node.cluster.pgbackrest.sealed.values()}
+        paths = files.read([], also=[*stores])["paths"]
+        for path, each in stores.items():
+            if path not in paths or paths[path]["user"] != "root":
+                say(f"the repository {each.name} cannot be used: see `sudo pgha-seals list` there")

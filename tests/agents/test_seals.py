@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -345,3 +346,38 @@ def test_a_quarantine_ends_all_changes_and_frees_the_reserve(host, monkeypatch):
     assert {"reserve", "as-of"}.isdisjoint(path.name for path in (host.path / "sealed").iterdir())
     assert host.vanished() == []
     assert host.as_of(host.now) == before
+
+
+def test_an_unusable_repository_does_not_stop_the_quarantine(host, capsys):
+    missing = replace(host.repository, name="second", directory=f"{host.path}-missing")
+    with pytest.raises(store.Problem, match="no repository"):
+        program.take([missing])
+    program.take([missing, host.repository])
+    assert "repository second" in capsys.readouterr().err
+    assert host.path.stat().st_uid == 0
+
+
+def test_a_folder_of_root_is_no_repository_without_the_store(host):
+    other = host.path.with_name("other")
+    other.mkdir(0o700)
+    os.chown(other, 0, GID)
+    with pytest.raises(store.Problem, match="does not belong to postgres"):
+        quarantine.begin(replace(host.repository, directory=str(other)))
+    assert other.stat().st_mode & 0o777 == 0o700
+
+
+def test_a_view_too_many_is_refused_with_a_reason(host, monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr(views, "REQUESTS", tmp_path)
+    for number in range(views.MAX_REQUESTED + 1):
+        (tmp_path / f"1-{SUNDAY + number}").touch()
+    with store.entered(host.repository):
+        views.serve_requests(1)
+    assert capsys.readouterr().err.count("`pgha quarantine` again") == 1
+
+
+def test_a_file_that_a_full_disk_has_left_empty_is_no_reserve(host):
+    with store.entered(host.repository):
+        quarantine.RESERVE.mkdir()
+        (quarantine.RESERVE / "0").touch()
+        quarantine.fill_reserve(0)
+        assert {each.stat().st_size for each in quarantine.RESERVE.iterdir()} == {quarantine.BLOCK}

@@ -52,6 +52,19 @@ def stop(repository: Repository) -> None:
         os.rmdir(store.NAME, dir_fd=top)
 
 
+def take(repositories: list[Repository]) -> None:
+    """Begin the quarantine. One repository is enough for a clone."""
+    is_any_taken = False
+    for each in repositories:
+        try:
+            quarantine.begin(each)
+            is_any_taken = True
+        except (Problem, OSError) as error:
+            print(f"repository {each.name}: {error}", file=sys.stderr)
+    if not is_any_taken:
+        raise Problem("no repository can be used: repair one, and run this again")
+
+
 def build_view(repository: Repository, at: int) -> None:
     with store.entered(repository) as top:
         _seal(repository, top)
@@ -139,8 +152,7 @@ def main() -> None:
             build_view(numbered[arguments.number], arguments.time)
             run(repositories)
         case "quarantine":
-            for each in repositories:
-                quarantine.begin(each)
+            take(repositories)
         case "run":
             run(repositories)
 

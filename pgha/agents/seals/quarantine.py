@@ -1,7 +1,7 @@
 """After a break-in, root takes the repository's directory, and nothing is sealed or expires.
 
 The account postgres can then neither hide the store nor put another folder in its place. It may
-have filled the disk, so each pass keeps a reserve for the folders of some views.
+have filled the disk, so each pass keeps a reserve for the folders of a view.
 """
 
 import os
@@ -13,15 +13,15 @@ from . import store
 from .store import VIEWS, Repository
 
 RESERVE = Path("reserve")  # small files, since a disk can also run out of inodes
-BLOCK, LEAST_BLOCKS, RESERVED_VIEWS = 4096, 256, 2
+BLOCK, LEAST_BLOCKS = 4096, 256
 
 
 def fill_reserve(blocks_of_a_view: int) -> None:
     """Enlarge the reserve as far as the disk allows."""
     with suppress(OSError):
         RESERVE.mkdir(0o700, exist_ok=True)
-        present = sum(1 for _ in RESERVE.iterdir())
-        for number in range(present, LEAST_BLOCKS + RESERVED_VIEWS * blocks_of_a_view):
+        present = sum(each.stat().st_size == BLOCK for each in RESERVE.iterdir())
+        for number in range(present, LEAST_BLOCKS + blocks_of_a_view):
             (RESERVE / str(number)).write_bytes(os.urandom(BLOCK))  # zeros would be compressed
 
 
@@ -33,10 +33,8 @@ def begin(repository: Repository) -> None:
             os.removexattr(top, "system.posix_acl_access")
         os.fchmod(top, 0o750)
         # If the store was renamed, even its old name may need space.
-        for name in os.listdir(top):  # noqa: PTH208  # it takes no descriptor
-            if (found := store.open_store(top, name)) is not None:
-                with store.closing(found):
-                    shutil.rmtree(f"/proc/self/fd/{found}/{RESERVE}", ignore_errors=True)
+        for _, found in store.found(top):
+            shutil.rmtree(f"/proc/self/fd/{found}/{RESERVE}", ignore_errors=True)
     # A pass may have been running. Earlier readers may have requested all views that are allowed.
     with store.entered(repository):
         for folder in (RESERVE, VIEWS):

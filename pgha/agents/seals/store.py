@@ -60,7 +60,7 @@ def opened(repository: Repository) -> Iterator[int]:
     with closing(os.open(repository.directory, FOLDER & ~os.O_NOFOLLOW)) as top:
         # Wherever a link above it has led, root then changes only what postgres could change.
         status = os.fstat(top)
-        is_taken = (status.st_uid, status.st_gid) == (0, repository.gid)
+        is_taken = (status.st_uid, status.st_gid) == (0, repository.gid) and any(found(top))
         if status.st_uid != repository.uid and not is_taken:
             raise Problem(f"{repository.directory} does not belong to postgres")
         yield top
@@ -111,21 +111,20 @@ def remove_empty_folders(path: Path) -> None:
 
 def _find(top: int) -> int | None:
     """Open the store, and give it its name back if it was renamed."""
+    for name, store in found(top):
+        if name != NAME:
+            _vacate(top)
+            os.rename(name, NAME, src_dir_fd=top, dst_dir_fd=top)
+        return os.dup(store)
+    return None
+
+
+def found(top: int) -> Iterator[tuple[str, int]]:
+    """Yield the name that the store has now and a descriptor, if the repository has one."""
     for name in sorted(os.listdir(top), key=lambda name: name != NAME):
-        if (store := open_store(top, name)) is not None:
-            if name != NAME:
-                _vacate(top)
-                os.rename(name, NAME, src_dir_fd=top, dst_dir_fd=top)
-            return store
-    return None
-
-
-def open_store(top: int, name: str) -> int | None:
-    """Return a descriptor if this name in the repository is the store."""
-    with suppress(OSError), closing(os.open(name, FOLDER, dir_fd=top)) as folder:
-        if _is_roots(folder) and os.access(PRESENT, os.F_OK, dir_fd=folder):
-            return os.dup(folder)
-    return None
+        with suppress(OSError), closing(os.open(name, FOLDER, dir_fd=top)) as folder:
+            if _is_roots(folder) and os.access(PRESENT, os.F_OK, dir_fd=folder):
+                yield name, folder
 
 
 def _create(top: int, repository: Repository) -> int:

@@ -14,6 +14,10 @@ from .store import PRESENT, REPLACED, VANISHED, VIEWS, Problem
 # Belongs to pgha-reader. A host of a clone requests a view with an empty file there.
 REQUESTS = Path("/var/lib/pgha-reader/requests")
 MAX_REQUESTED = 10
+TOO_MANY = (
+    f"there are already {MAX_REQUESTED} views. They expire after some days, except in quarantine:"
+    " there, run `pgha quarantine` again, which removes them"
+)
 
 
 def build(at: int) -> Path:
@@ -38,8 +42,9 @@ def serve_requests(number: int) -> None:
     for request in REQUESTS.glob(f"{number}-*"):
         match = re.fullmatch(r"[0-9]+-([1-9][0-9]{9})", request.name)
         try:
-            is_known = match and (VIEWS / match[1]).exists()
-            if match and (is_known or len(store.batches(VIEWS)) < MAX_REQUESTED):
+            if match:
+                if not (VIEWS / match[1]).exists() and len(store.batches(VIEWS)) >= MAX_REQUESTED:
+                    raise Problem(TOO_MANY)
                 build(int(match[1]))
         except (Problem, OSError) as error:  # that does not stop the sealing
             print(f"could not build the view {request.name!a}: {error}", file=sys.stderr)
