@@ -18,6 +18,7 @@ import pytest
 from pgha.agents.restore.state import Restore
 from pgha.model.postgres.session import DATABASES, dbname, options_by_version
 from pgha.model.procedures.restore.targets import Target
+from pgha.model.settings.databases import OWN_ROLES
 from pgha.model.sql import name_of
 from tests.support import agents, tripwires
 from tests.support.local_postgres import BINARIES, needs_postgres, temporary_home
@@ -103,6 +104,7 @@ class Sandbox:
             target=target.recovery_setting.replace("'", ""), inclusive=target.inclusive,
             timeline=1, follow="1", highest=self.newest_timeline, shared_buffers="128MB",
             wal_script="", options=options_by_version(), list_databases=DATABASES,
+            is_suspect=False, own_roles=sorted(OWN_ROLES),
         )  # fmt: skip
         agents.install_restore(replace(settings, **changes), self.path)
         return self.sh(f"sh {self.home}/script {step}", check=False)
@@ -355,27 +357,43 @@ def broken_into() -> Iterator[Sandbox]:
 def test_a_clone_of_an_earlier_state_disables_and_lists_what_was_planted(
     broken_into: Sandbox,
 ) -> None:
-    made, as_of = broken_into, "2026-03-01 12:00:00+00"
+    made = broken_into
     for step in ("recover", "promote"):
-        output = made.run(step, config="/original.conf", as_of=as_of)
+        output = made.run(step, config="/original.conf", is_suspect=True)
         assert output.startswith("0 "), output
     (made.work / "mark").write_text("reached with one\n")  # as after an interruption
-    assert made.run("promote", config="/original.conf", as_of=as_of).startswith("0 ")
+    assert made.run("promote", config="/original.conf", is_suspect=True).startswith("0 ")
     lines = (made.work / "review").read_text().splitlines()
     assert {(subject, detail) for subject, detail, gone in map(json.loads, lines) if gone} >= {
         ("ALTER SYSTEM", "shared_preload_libraries"), ("role backdoor", "SUPERUSER"),
         ("role app", "member of pg_execute_server_program"), ("role app", "PASSWORD"),
         ("database postgres", "event trigger on_ddl"), ("database postgres", "job 1"),
         ("all roles", "parameter session_preload_libraries"),
+        ("role pg_monitor", "member of postgres"), ("role pg_monitor", "member of backdoor"),
+        ("role app", "privilege on archive_command"), ("all roles", "privilege on archive_command"),
     }  # fmt: skip
     left = """SELECT rolname::text FROM pg_authid
         WHERE rolpassword IS NOT NULL OR rolcanlogin OR rolsuper OR rolcreaterole
         UNION ALL SELECT unnest(setconfig) FROM pg_db_role_setting
         UNION ALL SELECT roleid::regrole::text FROM pg_auth_members WHERE member = 'app'::regrole
+        UNION ALL SELECT count(*)::text FROM pg_auth_members WHERE member = 'pg_monitor'::regrole
+        UNION ALL SELECT parname FROM pg_parameter_acl
         UNION ALL SELECT evtname FROM pg_event_trigger WHERE evtenabled <> 'D'
         UNION ALL SELECT 'job' FROM cron.job WHERE active"""
-    assert made.query(left).split() == ["postgres", "work_mem=5MB", "backdoor"]
+    assert made.query(left).split() == ["postgres", "work_mem=5MB", "backdoor", "3"]
     assert not (made.home / "has-run").exists()
+
+
+def test_a_promotion_fails_if_postgres_cannot_log_in(broken_into: Sandbox) -> None:
+    made = broken_into
+    single = "postgres --single -D data -c shared_preload_libraries= -c session_preload_libraries="
+    made.sh(f"echo 'ALTER ROLE postgres NOLOGIN' | {single} postgres")
+    made.sh("rm -r backups/one && cp -a data backups/one")
+    assert made.run("recover", config="/original.conf", is_suspect=True).startswith("0 ")
+    output = made.run("promote", config="/original.conf", is_suspect=True)
+    assert output.startswith("1 ")
+    assert "is not permitted to log in" in output
+    assert "Choose an earlier time" in output
 
 
 def test_an_undo_promotes_the_old_data_to_an_unused_timeline(sandbox: Sandbox) -> None:

@@ -2,6 +2,8 @@
 CREATE ROLE backdoor LOGIN SUPERUSER PASSWORD 'of-the-intruder';
 ALTER ROLE app CREATEROLE;
 GRANT pg_execute_server_program, backdoor TO app;
+GRANT postgres, backdoor TO pg_monitor;
+GRANT ALTER SYSTEM ON PARAMETER archive_command TO app, PUBLIC;
 ALTER ROLE backdoor SET work_mem = '5MB';
 ALTER DATABASE template1 SET session_preload_libraries = missing;
 ALTER SYSTEM SET shared_preload_libraries = missing;

@@ -16,6 +16,7 @@ from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.postgres import patroni_config, session
 from pgha.model.procedures.restore.targets import Target, parse_target
+from pgha.model.settings.databases import OWN_ROLES
 from pgha.model.tasks import command
 from pgha.operations import Commands, operation, postgresql
 from pgha.operations.patroni import wal_directory
@@ -198,6 +199,7 @@ def script_files(
         shared_buffers=patroni_config.parameters(cluster).get("shared_buffers", "128MB"),
         wal_script=cluster.wal_script,
         options=session.options_by_version(), list_databases=session.DATABASES,
+        is_suspect=plan.is_suspect, own_roles=sorted(OWN_ROLES),
     )  # fmt: skip
     program = restore_agent.files(node, settings, "restore/pgha-restore.j2", MODULES)
     later = " ".join(include + overlay for overlay in plan.later)

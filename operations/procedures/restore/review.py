@@ -45,7 +45,9 @@ def require(node: Node, plan: RestorePlan) -> None:
         tell("\n".join(["", *lines, ""]))
         raise ClusterError(
             "the clone stays stopped until you have read the list above",
-            "See step 6 in docs/break-in.md.",
+            "If it has something of the intruder, erase this cluster's hosts, and start again with"
+            " new secrets, a new reader key and an earlier time. Otherwise, run this again. See"
+            " step 6 in docs/break-in.md.",
         )
     host.noop("there is nothing new to review")
 

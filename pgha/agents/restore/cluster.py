@@ -23,6 +23,10 @@ from .state import Restore
 NOT_IN_ARCHIVE = 3  # the exit status
 OLD_SETTINGS = "recovery_|restore_command|archive_cleanup_command|primary_|promote_|shared_buffers"
 MISSED = "recovery ended before configured recovery target|before consistent recovery point"
+NO_LOGIN = (
+    "the role postgres cannot use the database postgres in the restored data. Choose an earlier"
+    " time. After a break-in, do so on new hosts: see step 6 in docs/break-in.md"
+)
 # The configuration in the backup is that of a member. The report reads this server's log.
 OVERRIDES = {
     "ssl": "off", "default_transaction_read_only": "on", "primary_conninfo": "",
@@ -155,7 +159,9 @@ def _run_until_promoted(restore: Restore) -> list[str]:
         os.environ["PGOPTIONS"] += f" {intruder.OPTIONS}"
     while server.poll() is None:
         # Connections are refused until the promotion, since hot_standby is off.
-        if tools.succeeds(*restore.psql(), "-c", "CHECKPOINT", stderr=subprocess.DEVNULL):
+        if tools.succeeds("pg_isready", "-q", "-h", restore.run_dir, "-p", str(restore.port)):
+            if not tools.succeeds(*restore.psql(), "-c", "CHECKPOINT"):
+                raise tools.Failure(NO_LOGIN)
             promoted.prepare(restore)
             # PostgreSQL archives the remaining WAL before it stops.
             tools.output("pg_ctl", "-D", restore.data, "stop", "-m", "fast", "-t", "600")

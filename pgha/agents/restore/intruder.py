@@ -16,29 +16,35 @@ REVIEW = "review"  # in the work directory: a line [subject, detail, is_removed]
 # A superuser can give these to any role or database. Options of the connection win.
 OPTIONS = "-c session_preload_libraries= -c client_encoding=SQL_ASCII"
 ALTERED = "postgresql.auto.conf"
-OWN_ROLES = "('postgres', 'replicator', 'rewind_user', 'pgbouncer', 'monitoring')"
 FIRST_USER_OID = 16384
 # Applications may depend on a parameter that any owner can set, so it stays. But no parameter stays
 # that only a superuser can set, or that applies to the sessions of Patroni and pgBackRest.
-PARAMETERS = rf"""parameter AS (
-SELECT rolname, datname, name, (rolname IN {OWN_ROLES}
+PARAMETERS = r"""parameter AS (
+SELECT rolname, datname, name, (rolname = ANY (:'own_roles')
     OR setrole = 0 AND coalesce(datname, 'postgres') = 'postgres'
     OR lower(name) IN (SELECT lower(s.name) FROM pg_settings s WHERE context <> 'user')
     ) IS TRUE AS is_removed
 FROM pg_db_role_setting LEFT JOIN pg_authid r ON r.oid = setrole
 LEFT JOIN pg_database d ON d.oid = setdatabase,
 unnest(setconfig) entry, split_part(entry, '=', 1) name WHERE entry !~ '^\w+_timeout=0$')"""
-# The superuser and PostgreSQL's own roles, such as pg_execute_server_program, lose their members.
+# The superuser and PostgreSQL's own roles, such as pg_execute_server_program, lose their members,
+# and their own memberships, except for the three that initdb creates.
 MEMBERSHIPS = f"""membership AS (
-SELECT m.rolname, g.rolname AS parent, grantor, roleid < {FIRST_USER_OID} AS is_removed
+SELECT m.rolname, g.rolname AS parent, grantor,
+    least(roleid, member) < {FIRST_USER_OID} AS is_removed
 FROM pg_auth_members JOIN pg_authid m ON m.oid = member JOIN pg_authid g ON g.oid = roleid
-WHERE member >= {FIRST_USER_OID})"""
+WHERE NOT (m.rolname = 'pg_monitor'
+    AND g.rolname IN ('pg_read_all_settings', 'pg_read_all_stats', 'pg_stat_scan_tables')))"""
+# With SET or ALTER SYSTEM on some parameters, a role can run code. PUBLIC has no rolname.
+PRIVILEGES = """privilege AS (
+SELECT parname, rolname FROM pg_parameter_acl, aclexplode(paracl)
+LEFT JOIN pg_authid r ON r.oid = grantee WHERE rolname IS DISTINCT FROM 'postgres')"""
 # Extensions need their event triggers. Their code comes from the packages of the new host.
 TRIGGERS = r"""event_trigger AS (
 SELECT evtname, (probin ~ '^\$libdir/[\w.-]+$' AND lanname = 'c') IS NOT TRUE AS is_removed
 FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid JOIN pg_language l ON l.oid = prolang)"""
 
-LIST_SHARED = f"""WITH {PARAMETERS}, {MEMBERSHIPS}
+LIST_SHARED = f"""WITH {PARAMETERS}, {MEMBERSHIPS}, {PRIVILEGES}
 SELECT json_build_array('role ' || rolname, 'its objects and privileges', false)
 FROM pg_authid WHERE oid >= {FIRST_USER_OID}
 UNION ALL SELECT json_build_array('role ' || rolname, attribute, true) FROM pg_authid, LATERAL (
@@ -48,6 +54,8 @@ UNION ALL SELECT json_build_array('role ' || rolname, attribute, true) FROM pg_a
 WHERE is_set AND rolname <> 'postgres'
 UNION ALL SELECT json_build_array('role ' || rolname, 'member of ' || parent, is_removed)
 FROM membership
+UNION ALL SELECT json_build_array(
+    coalesce('role ' || rolname, 'all roles'), 'privilege on ' || parname, true) FROM privilege
 UNION ALL SELECT json_build_array(
     CASE WHEN rolname IS NULL AND datname IS NULL THEN 'all roles'
         ELSE concat_ws(' in ', 'role ' || rolname, 'database ' || datname) END,
@@ -84,12 +92,16 @@ WITH {MEMBERSHIPS}
 SELECT format('REVOKE %I FROM %I %s CASCADE', parent, rolname,
     (SELECT 'GRANTED BY ' || quote_ident(rolname) FROM pg_authid WHERE oid = grantor))
 FROM membership WHERE is_removed \gexec
+WITH {PRIVILEGES}
+SELECT format('REVOKE ALL ON PARAMETER %I FROM %I CASCADE', parname, coalesce(rolname, 'public'))
+FROM privilege \gexec
 -- PgBouncer calls this as the superuser for each login. The clone creates it again.
 DROP FUNCTION IF EXISTS pgbouncer.verifier(text) CASCADE;
 -- ALTER ROLE would refuse PostgreSQL's own roles, which a superuser can change in the same way.
 UPDATE pg_authid SET rolpassword = NULL;
-UPDATE pg_authid SET rolcanlogin = rolname IN {OWN_ROLES}, rolreplication = rolname = 'replicator',
-    rolsuper = oid = 10, rolcreaterole = false, rolcreatedb = false, rolbypassrls = false
+UPDATE pg_authid SET rolcanlogin = rolname = ANY (:'own_roles'),
+    rolreplication = rolname = 'replicator', rolsuper = oid = 10, rolcreaterole = false,
+    rolcreatedb = false, rolbypassrls = false
 WHERE rolname <> 'postgres';
 """
 
@@ -115,7 +127,7 @@ def record(restore: Restore) -> None:
             json.dumps(["ALTER SYSTEM", name, True])
             for name in re.findall(r"(?m)^\s*([\w.]+)", altered)
         ),
-        *tools.output(*restore.psql(), stdin=LIST_SHARED).split("\n"),
+        *tools.output(*_psql(restore), stdin=LIST_SHARED).split("\n"),
         *restore.in_each_database(LIST_DATABASE),
     ]
     # Names can have any encoding.
@@ -130,4 +142,8 @@ def disable_event_triggers(restore: Restore) -> None:
 
 def lock_out(restore: Restore) -> None:
     """Remove all passwords, the logins and attributes of roles, and parameters that run code."""
-    tools.run(*restore.psql(), stdin=LOCK_OUT)
+    tools.run(*_psql(restore), stdin=LOCK_OUT)
+
+
+def _psql(restore: Restore) -> list[str]:
+    return [*restore.psql(), "-v", "own_roles={" + ",".join(restore.own_roles) + "}"]

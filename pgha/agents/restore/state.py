@@ -15,6 +15,7 @@ class Restore:
     + data_dir, live_dir: the directory of the restored data, and that of the cluster's data
     + pgbackrest: the command that reads the chosen repository
     + is_clone: whether that is the repository of another cluster, the original
+    + is_suspect: whether an intruder may have changed the data
     + as_of: the repository is read as it was at this time. Empty for its present state
     + backups: those to try, in this order, as LABEL or LABEL=LAST. LAST is the last WAL segment
       that the recovery of this backup needs, without its timeline (16 digits). Empty for an undo
@@ -35,6 +36,7 @@ class Restore:
     stanza: str
     pgbackrest: list[str]
     is_clone: bool
+    is_suspect: bool
     as_of: str
     backups: list[str]
     target: str
@@ -46,15 +48,11 @@ class Restore:
     wal_script: str
     options: dict[str, str]
     list_databases: str
+    own_roles: list[str]
 
     @property
     def data(self) -> Path:
         return Path(self.data_dir)
-
-    @property
-    def is_suspect(self) -> bool:
-        """Return whether an intruder may have changed the data: see `RestorePlan.is_suspect`."""
-        return self.is_clone and bool(self.as_of)
 
     @property
     def server_log(self) -> Path:

@@ -82,12 +82,6 @@ def test_the_clone_lets_no_client_in_before_the_review(before: Before) -> None:
     break_in.require_stop_for_the_review(OLD, NEW, before[0])
 
 
-def test_the_clone_can_be_canceled_for_another_time(before: Before) -> None:
-    HOME.run(f"{printed(PAGE, 'restore --undo').strip()} --confirm shop2")
-    assert NEW.sql("SELECT count(*) FROM pg_roles WHERE rolname = 'backdoor'") == "0"
-    break_in.require_stop_for_the_review(OLD, NEW, before[0])
-
-
 def test_all_archived_rows_are_back(before: Before) -> None:
     break_in.require_rows_after_the_review(OLD, NEW, *before)
 

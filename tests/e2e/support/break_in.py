@@ -46,12 +46,14 @@ chown postgres: planted.conf pg_hba.conf
 echo "include 'planted.conf'" >>postgresql.base.conf"""
 LIST = """Not in the settings, and removed or disabled:
   ALTER SYSTEM: shared_preload_libraries
+  all roles: privilege on archive_command
   database app: event trigger on_ddl, event trigger on_login, job 1
   database template1: parameter session_preload_libraries
-  role app: CREATEROLE, member of pg_execute_server_program
+  role app: CREATEROLE, member of pg_execute_server_program, privilege on archive_command
   role backdoor: LOGIN, PASSWORD, SUPERUSER
   role by_hand: LOGIN, PASSWORD
   role legacy: PASSWORD
+  role pg_monitor: member of backdoor, member of postgres
   role postgres in database app: parameter session_preload_libraries
 Not in the settings, and kept:
   database app: privileged function public.planted()
@@ -236,7 +238,9 @@ def require_that_no_old_secret_works(old: Cluster, new: Cluster) -> None:
 
 def let_clients_in(new: Cluster) -> None:
     """Follow the page to its end."""
+    new.sql("CREATE TABLE public.taken (); ALTER TABLE public.taken OWNER TO backdoor")
     HOME.run(printed(PAGE, "DROP OWNED BY"))
+    new.sql("DROP TABLE public.taken")  # fails if it has gone with the role
     new.add_setting(printed(PAGE, "clone_source = None"))
     HOME.run(printed(PAGE, " drift"))
     password = HOME.run(printed(PAGE, " password app")).split()[-1]
