@@ -8,21 +8,20 @@ from pathlib import Path
 from pyinfra import host, state
 from pyinfra.api import FunctionCommand
 
-from pgha.facts.footprint import MatchingPaths
 from pgha.model import secrets as secret_values
 from pgha.model import sites
 from pgha.model.cluster import Node
 from pgha.model.deploy.record import Record
 from pgha.model.errors import ClusterError
-from pgha.model.secrets import Secrets, ca_rotation, git, overlays, store
+from pgha.model.secrets import Secrets, ca_rotation, git, store
 from pgha.model.secrets.store import Source
 from pgha.model.settings.repositories import MAIN
 from pgha.model.tasks import command
 from pgha.model.tls import CertificateAuthority, client_certificate, new_ca, utc_now
 from pgha.operations import Commands, failed_hosts, operation, record, run
+from pgha.operations.pgbackrest import passphrases
 from pgha.operations.util import other_site
 from pgha.operations.util.errors import report_errors
-from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import once, per_run
 from pgha.operations.util.screen import say, tell
 
@@ -95,9 +94,8 @@ def _with_new_passphrases(current: Secrets) -> Secrets:
         raise ClusterError("cannot rotate the passphrase of a cluster with two sites", hint)
     if not secrets_source().is_writable:
         raise ClusterError("cannot store a new passphrase without secrets_store_command", hint)
-    mark = [overlays.completed(number)]
-    marks = (read(MatchingPaths, h.name, patterns=mark) for h in cluster.backup_hosts)
-    if number > 1 and not any(marks):
+    passphrases.require_repositories(cluster)
+    if number > 1 and not passphrases.has_backups(cluster, current):
         run.report(f"\nPassphrase {number} is from an interrupted run. This one has created none.")
         return current
     names = [repository.name for repository in cluster.pgbackrest.all_repositories]

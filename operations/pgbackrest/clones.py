@@ -11,7 +11,7 @@ from pyinfra.api import QuoteString, StringCommand
 from pgha.agents.seals.views import REQUESTS
 from pgha.model.cluster import Cluster, Node
 from pgha.model.hosts import Host
-from pgha.model.secrets import Secrets
+from pgha.model.secrets import Secrets, overlays
 from pgha.model.settings.backups import DirectSource, Source
 from pgha.model.settings.repositories import Posix
 from pgha.model.settings.stores import Options
@@ -85,9 +85,11 @@ def _reader_files(cluster: Cluster, secrets: Secrets) -> list[File | Directory]:
         workers=1,
         data_dir="",
     )
+    sealed = cluster.pgbackrest.sealed.items()
     script = files.render(
         "pgbackrest/pgha-ssh-filter.j2", stanza=cluster.stanza, reader_config=READER_CONFIG,
         views=cluster.pgbackrest.view_folders, requests=REQUESTS,
+        overlays={number: overlays.path(each.name, "$passphrase") for number, each in sealed},
     )  # fmt: skip
     keys = "".join(
         f'restrict,command="{READER_SCRIPT} reader",from="{reader.address}"'

@@ -2,6 +2,7 @@
 
 import json
 import shlex
+from collections.abc import Sequence
 from typing import Any, NamedTuple, TypedDict
 
 from pyinfra.api import StringCommand
@@ -52,6 +53,15 @@ def past_option(repository: int, as_of: str, view: str, overlay: str = "") -> st
     if view:
         return f"--repo{repository}-path={view}{overlays.folder(overlay)}"
     return f"--repo-target-time={as_of}" if as_of else ""
+
+
+def later_options(repository: int, view: str, later: Sequence[str], prefix: str = "--") -> str:
+    """Return PGHA_LATER: for each overlay, the options that read its WAL, joined by a comma."""
+    words = []
+    for overlay in later:
+        path = f",{past_option(repository, '', view, overlay)}" if view else ""
+        words.append(f"{prefix}config-include-path={overlay}{path}")
+    return " ".join(words)
 
 
 def config_option(config: str) -> str:

@@ -124,23 +124,25 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
 
     + histories: also read the content of the history files, each with a call of pgBackRest
     + database: the number of an earlier database, whose archive is read instead
+    + as_of: a time for the versions in a bucket, if `past` names another path
     """
 
     @override
     def command(
         self, stanza: str, histories: bool = True, repository: int = 1, config: str = "",
-        database: int = 0, past: str = "",
+        database: int = 0, past: str = "", as_of: str = "",
     ) -> StringCommand:  # fmt: skip
         archive = shlex.quote(f"archive/{stanza}")
+        ls = f"backrest --repo-target-time={shlex.quote(as_of)}" if as_of else "backrest"
         read = f' backrest repo-get "$path/$name" | {AS_TEXT};' if histories else ""
         # There is one archive per major version or system identifier, such as 17-1 and 18-2. The
         # last one is in use.
         return StringCommand(
             f"{_backrest(stanza, repository, config, past)}"
-            f" if ids=$(backrest repo-ls {archive}) &&"
+            f" if ids=$({ls} repo-ls {archive}) &&"
             f" id=$(echo \"$ids\" | grep -E '^[0-9]+-{database or '[0-9]+'}$'"
             " | sort -t- -k2n | tail -n1) &&"
-            f' path={archive}/$id && names=$(backrest repo-ls --recurse "$path"); then'
+            f' path={archive}/$id && names=$({ls} repo-ls --recurse "$path"); then'
             ' echo "$path"; echo "$names"'
             " | sed -nE 's|^.*/([0-9A-F]{24})-[0-9a-f]{40}.*$|\\1|p' | sort -u;"
             " for name in $(echo \"$names\" | grep -E '^[0-9A-F]{8}[.]history$'); do"

@@ -23,6 +23,13 @@ def test_prints_no_passphrase_and_completes_an_interrupted_run_without_a_third(t
     assert "Passphrase 2 is from an interrupted run" in second.output
 
 
+def test_saves_no_passphrase_while_a_repository_is_down(tmp_path):
+    create(SECRETS, file := tmp_path / "secrets.yml")
+    run = pyinfra(*ROTATE, f"--data=secrets_file={file}", situation="main_unreadable")
+    assert "could not read repository main" in refused(run)
+    assert read_file(file).backup_cipher == SECRETS.backup_cipher
+
+
 def test_refuses_secrets_that_it_cannot_store(tmp_path):
     create(SECRETS, file := tmp_path / "secrets.yml")
     run = pyinfra(*ROTATE, f"--data=secrets_command=cat {file}")

@@ -415,7 +415,7 @@ def _outputs(name):
         "read_paths": "end",
         "has_leader": "etcd_server_has_leader 1",
         "pgha_import": "",
-        "for path in /etc/pgha/pgbackrest-passphrases/completed": "end",
+        "passphrases/main-2.d --repo=1": [str(_noon), "null"],
         "servers.crt": "end",
         "echo plain": "plain",
         "then echo members": "none",

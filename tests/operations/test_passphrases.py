@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from pgha.agents.common.wal import SEGMENT_BYTES, segment_name
+from pgha.agents.restore import fetch
 from pgha.facts.restorable import ArchiveListing, Restorable
 from pgha.model.errors import ClusterError
 from pgha.model.procedures.restore.pitr import Archive, Backup
@@ -34,8 +35,8 @@ def folders(monkeypatch):
         backups = [Backup(f"{d}F", (d - 1) * DAY, 1, 1, lsn, lsn + 1) for d, lsn in ends.items()]
         systems = ["7"] * bool(segments)
         return Restorable(
-            stanza=True, system="7", systems=systems, database=1, version=18, backups=backups,
-            now=9 * DAY,
+            stanza=bool(segments), system="7", systems=systems, database=1, version=18,
+            backups=backups, now=9 * DAY,
         )  # fmt: skip
 
     monkeypatch.setattr(source, "read", read)
@@ -75,14 +76,34 @@ def test_later_wal_that_cannot_be_read_fails_the_restore(folders):
         source.read_repository(former, latest)
 
 
-@pytest.mark.parametrize("folder", ["", "/passphrase-2"])
-def test_a_clone_does_not_take_the_end_of_a_former_passphrase_for_the_latest(monkeypatch, folder):
-    def read(fact, host, past, **arguments):
+def test_later_wal_is_read_in_its_own_folder_of_a_view(folders, monkeypatch):
+    start = replace(SOURCE, overlay=SECOND, view="/view")
+    former = passphrases.for_target(start, parse_target("latest"))
+    monkeypatch.setenv(*former.variables[-1].split("=", 1))
+    words = ["pgbackrest", former.past, f"--config-include-path={SECOND}"]
+    assert fetch.with_later_passphrases(words) == [
+        ["pgbackrest", f"--config-include-path={THIRD}", "--repo1-path=/view/passphrase-3"]
+    ]
+
+
+def test_a_stanza_is_not_repaired_from_a_time_before_its_rotation(folders, monkeypatch):
+    monkeypatch.setattr(passphrases, "read", lambda *_, **__: True)  # it is damaged
+    former = replace(SOURCE, overlay=FIRST, as_of="then")
+    passphrases.refuse_beyond_repair(former)
+    folders[THIRD] = [], []
+    with pytest.raises(ClusterError, match="cannot be repaired as of then"):
+        passphrases.refuse_beyond_repair(former)
+
+
+@pytest.mark.parametrize(("folder", "time"), [("", ""), ("/passphrase-2", "then")])
+def test_a_clone_does_not_take_the_end_of_a_passphrase_for_the_latest(monkeypatch, folder, time):
+    def read(fact, host, past, as_of, **arguments):
+        assert as_of == time
         is_used = past in ("--repo1-path=/pgha/passphrase-2", "--repo1-path=/pgha/passphrase-3")
         return Archive(frozenset([segment_name(1, 1)] * is_used), {})
 
     monkeypatch.setattr(source, "read", read)
-    clone = source.BackupSource("shop", "host", "shop", config="/source.conf")
+    clone = source.BackupSource("shop", "host", "shop", config="/source.conf", as_of=time)
     passphrases.refuse_outdated_clone(clone, "/pgha/passphrase-3")
     with pytest.raises(ClusterError, match="its passphrase was rotated"):
         passphrases.refuse_outdated_clone(clone, f"/pgha{folder}")

@@ -6,11 +6,13 @@ import time
 import pytest
 
 from pgha.model.secrets import overlays
-from pgha.operations.pgbackrest.passphrases import EXPIRE, EXPIRED, SWITCH
+from pgha.operations.pgbackrest.passphrases import EXPIRE, EXPIRED, PAUSED, SWITCH
 from tests.support import rendered
 from tests.support.stubs import Host
 
-INFO = """case $* in *info) cat ~/info-${4##*-} ;; *--recurse*) [ ! -e ~/down ] ;; esac"""
+INFO = """n=${3##*-}
+case $* in *info) cat ~/info-${n%.d} ;; *--recurse*) [ ! -e ~/down ] ;; esac"""
+SEALS = "/data/pgbackrest/sealed"
 
 
 @pytest.fixture
@@ -22,6 +24,8 @@ def host(tmp_path):
     host.stub("pgbackrest", INFO)
     host.stub("systemctl", "echo 0")
     host.stub("sleep")
+    host.write("/etc/systemd/system/pgbackrest-backup@.service")
+    host.write(f"{SEALS}/present/other")
     return host
 
 
@@ -50,6 +54,22 @@ def test_backups_expire_when_a_later_one_is_older_than_the_retention(host, secon
     assert removed(host) == ["/data/pgbackrest", "/data/pgbackrest/passphrase-2"][:count]
     assert kept(host) == ["main-1.d", "main-2.d", "main-3.d"][count:]
     assert host.path(overlays.path("main", 1) + EXPIRED).exists() == bool(count)
+
+
+def test_until_then_they_expire_one_by_one(host):
+    backed_up(host, 1, 20, 15, 8)
+    assert host.run(EXPIRE).returncode == 0
+    (call,) = host.calls("^pgbackrest .* expire$")
+    assert "--repo1-path=/data/pgbackrest " in call
+
+
+@pytest.mark.parametrize("batch", ["present", "vanished/7"])
+def test_a_passphrase_stays_while_the_seals_have_its_backups(host, batch):
+    backed_up(host, 3, 15)
+    host.write(f"{SEALS}/{batch}/passphrase-2/backup/pgha/1F/backup.manifest")
+    assert (host.run(EXPIRE).returncode, kept(host)) == (0, ["main-2.d", "main-3.d"])
+    host.path(SEALS).rename(host.path("hidden"))
+    assert (host.run(EXPIRE).returncode, kept(host)) == (0, ["main-2.d", "main-3.d"])
 
 
 def test_a_passphrase_stays_until_its_backups_are_removed(host):
@@ -86,6 +106,15 @@ def test_archiving_continues_with_the_old_passphrase_if_a_push_hangs(host):
     host.stub("timeout", "exit 124")
     assert switch(host, "repo1-path=/backups/passphrase-2\n") == (1, ["stop", "start"])
     assert host.path("config").read_text() == "repo1-path=/backups\n"
+
+
+def test_archiving_continues_after_a_switch_that_was_killed(host):
+    host.stub("pgrep")
+    host.stub("sleep", "kill -KILL $PPID")
+    assert switch(host, "repo1-path=/backups/passphrase-2\n") == (-9, ["stop"])
+    assert host.run(SWITCH).returncode == 0
+    assert host.calls("^pgbackrest") == ["pgbackrest --config=/config --stanza=pgha start"]
+    assert not host.path(PAUSED).exists()
 
 
 def test_another_change_does_not_pause_archiving(host):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from pgha.model.secrets import overlays
+from pgha.model.secrets import overlays, passphrase_folder
 from pgha.operations.util import files
 
 # The calls that pgBackRest 2.60 sends.
@@ -21,10 +21,10 @@ REPOSITORY = (
 VIEWS = "/data/repo/sealed/as-of"
 
 
-def rendered() -> str:
+def rendered(views: str = VIEWS, folder: str = "/missing") -> str:
     return files.render(
         "pgbackrest/pgha-ssh-filter.j2", stanza="shop-2", reader_config="/r.conf",
-        views={1: VIEWS}, requests="/requests",
+        views={1: views}, requests=folder, overlays={1: f"{folder}/main-$passphrase.d"},
     )  # fmt: skip
 
 
@@ -126,10 +126,25 @@ def test_other_commands_are_refused(script: Path, role: str, command: str | None
     assert request(script, role, command) == (1, "")
 
 
+@pytest.mark.parametrize(("newest", "folder"), [(1, ""), (10, "/passphrase-10")])
+def test_a_view_is_read_with_the_passphrase_of_its_newest_backup(tmp_path, newest, folder):
+    view, script = tmp_path / "1800000000", tmp_path / "filter"
+    (view / "passphrase-11/backup/shop-2/1F").mkdir(parents=True)  # unfinished
+    for number in range(1, newest + 1):
+        (backup := Path(f"{view}{passphrase_folder(number)}/backup/shop-2/1F")).mkdir(parents=True)
+        (backup / "backup.manifest").touch()
+        (tmp_path / f"main-{number}.d").mkdir()
+    text = rendered(str(tmp_path), str(tmp_path)).replace("sleep 1", "break")
+    script.write_text(text.replace("/usr/bin/pgbackrest $", "/bin/echo $"))
+    assert request(script, "reader", "as-of 1 1800000000") == (0, f"{view}{folder}\n")
+    _, words = request(script, "reader", f"{DATABASE} --repo1-path={view}{folder} info:remote")
+    assert f"--config-include-path={tmp_path}/main-{newest}.d" in words.split()
+
+
 def test_environment_variables_do_not_reach_pgbackrest(tmp_path: Path) -> None:
     text = rendered()
     path = tmp_path / "filter"
-    path.write_text(text.replace('/usr/bin/pgbackrest ${config:+"$config"} "$@"', "/usr/bin/env"))
+    path.write_text(text.replace("/usr/bin/pgbackrest $", "/usr/bin/env; : $"))
     environment = {
         "HOME": "/home/x",
         "PGBACKREST_CONFIG": "/home/x/pgbackrest.conf",

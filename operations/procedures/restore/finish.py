@@ -60,7 +60,9 @@ def wait_for_primary(node: Node, plan: RestorePlan) -> None:
 @operation("Run stanza-upgrade")
 def upgrade_stanza(node: Node, plan: RestorePlan) -> Commands:
     """Make the stanza accept a database with another system identifier."""
-    if not plan.replaces_database:
+    # An interrupted rotation of the passphrase has left an empty folder.
+    main = read(RestorableBackups, fresh=True, stanza=node.cluster.stanza) if plan.overlay else None
+    if not plan.replaces_database and (main is None or main["stanza"]):
         host.noop("it is the same database")
         return
     if state.is_executing:

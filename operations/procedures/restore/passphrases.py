@@ -4,13 +4,14 @@ import re
 from contextlib import suppress
 from dataclasses import replace
 
-from pgha.facts.restorable import ArchiveListing, Restorable, RestorableBackups
+from pgha.facts.restorable import ArchiveListing, Restorable, RestorableBackups, StanzaIsDamaged
 from pgha.model.errors import ClusterError
 from pgha.model.procedures.restore.pitr import find_path
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.secrets import overlays, passphrase_folder
 from pgha.model.tasks import option
 from pgha.operations.procedures.restore.source import BackupSource, read_repository
+from pgha.operations.util.reading import read
 
 
 def for_target(source: BackupSource, target: Target) -> BackupSource:
@@ -21,10 +22,12 @@ def for_target(source: BackupSource, target: Target) -> BackupSource:
         # If the present backups were deleted, older ones would lose data without any error.
         backups = source.read(RestorableBackups)
         if backups and not backups["backups"]:
+            then = " at that time" if source.as_of else ""
+            past = "use an earlier time" if source.as_of else f"add {option('as_of', 'TIME')}"
             raise ClusterError(
-                f"{source.name} has no backup with its present passphrase",
-                f"If the rotation was not completed, add {_option(source)}. If the backups were"
-                f" deleted, add {option('as_of', 'TIME')}.",
+                f"{source.name} has no backup with its present passphrase{then}",
+                f"If the rotation was not completed{then}, add {_option(source)}. If the backups"
+                f" were deleted, {past}.",
             )
         return source
     refusing = source
@@ -41,7 +44,7 @@ def for_target(source: BackupSource, target: Target) -> BackupSource:
 
 def _with_later_wal(source: BackupSource) -> BackupSource:
     """Add the later passphrases whose archive continues that of a former one."""
-    if not source.is_former or source.view or not (own := source.read(RestorableBackups)):
+    if not source.is_former or not (own := source.read(RestorableBackups)):
         return source
     later = []
     for overlay in source.passphrases[len(source.earlier) + 1 :]:
@@ -53,14 +56,35 @@ def _with_later_wal(source: BackupSource) -> BackupSource:
 
 
 def refuse_outdated_clone(source: BackupSource, path: str) -> None:
-    """Raise ClusterError if the WAL in the path of a store continues with another passphrase."""
+    """Raise ClusterError if the WAL in a store's path or a view goes on with another passphrase."""
     top, *number = re.split("/passphrase-(?=[0-9]+$)", path)
     following = top + passphrase_folder(int(number[0]) + 1 if number else 2)
-    archive = replace(source, view=following).read(ArchiveListing, histories=False)
+    as_of = "" if source.view else source.as_of
+    archive = replace(source, view=following).read(ArchiveListing, histories=False, as_of=as_of)
     if archive and archive.segments:
+        hint = f"Use the path {following} in clone_source, and the passphrase of that folder."
+        if source.view:  # the repository host has chosen the newest folder with a backup
+            hint = f"Use {option('as_of')} before the rotation, or after the end of its backup."
         raise ClusterError(
             f"cannot clone the latest data of {source.name}: its passphrase was rotated",
-            f"Use the path {following} in clone_source, and the new passphrase. Or name a time.",
+            f"{hint} Or name a time before the rotation as the target.",
+        )
+
+
+def refuse_beyond_repair(source: BackupSource) -> None:
+    """Raise ClusterError if the stanza is damaged, and did not exist at the source's time."""
+    if not source.is_former:
+        return
+    then = replace(source, overlay=source.passphrases[-1]).read(RestorableBackups)
+    if then and then["stanza"]:
+        return
+    if read(StanzaIsDamaged, source.host, stanza=source.stanza, repository=source.number):
+        raise ClusterError(
+            f"the stanza in {source.name} is damaged, and cannot be repaired as of {source.as_of}:"
+            " its passphrase was rotated later",
+            f"Use {option('as_of')} between the rotation and the damage, and name the earlier time"
+            " as the target. If the rotation was interrupted, complete it first. After a break-in,"
+            " follow docs/break-in.md.",
         )
 
 

@@ -138,9 +138,11 @@ def new_plan(
     """Return the plan of a new restore and its summary; or raise ClusterError."""
     _refuse_immovable(cluster, hosts)
     recovery_target = parse_target(target)
-    is_present_clone = source.config and recovery_target.kind == "latest" and not source.as_of
-    if is_present_clone and isinstance(cluster.clone.source, DirectSource):
-        passphrases.refuse_outdated_clone(source, cluster.clone.source.store.path)
+    if source.config and recovery_target.kind == "latest":
+        if isinstance(cluster.clone.source, DirectSource):
+            passphrases.refuse_outdated_clone(source, cluster.clone.source.store.path)
+        elif source.view:
+            passphrases.refuse_outdated_clone(source, source.view)
     source = passphrases.for_target(source, recovery_target)
     backups, archive = read_repository(source, recovery_target)
     path, notes = choose_path(source, recovery_target, backups, archive)
@@ -230,11 +232,12 @@ def _check_main_repository(cluster: Cluster, source: BackupSource, is_other: boo
 
     + is_other: the restore replaces the empty cluster on new hosts, which has no stanza
     """
-    creates_stanza = (is_other or source.as_of) and not source.config
+    creates_stanza = (is_other or source.as_of or source.is_former) and not source.config
     notes = [f"the repository is read as it was at {source.as_of}"] if source.as_of else []
     if (other := claim.of_other(cluster)) and other.hosts:
         notes.append(f"this cluster takes over the backups from {other.hosts}")
     if source.as_of and not source.config:
+        passphrases.refuse_beyond_repair(source)
         notes.append("a damaged stanza is repaired; deleted backups stay deleted")
         if source.number == 1:
             return notes

@@ -9,7 +9,7 @@ from pyinfra.api import QuoteString, StringCommand
 
 from pgha.agents.restore.intruder import REVIEW
 from pgha.agents.restore.state import Restore
-from pgha.facts.archive import ArchivedSegment
+from pgha.facts.archive import ArchivedSegment, later_options
 from pgha.facts.as_owner import AS_OWNER
 from pgha.facts.restorable import ArchiveListing
 from pgha.model.cluster import Cluster, Node
@@ -180,12 +180,11 @@ def script_files(
     stanza = plan.origin or cluster.stanza
     # A member without the keys has the repository host read the overlay.
     prefix = "--" if node.takes_backups else f"--repo{plan.repository}-host-"
-    include = f"{prefix}config-include-path="
     pgbackrest = [
         "pgbackrest", *([f"--config={SOURCE_CONFIG}"] if plan.origin else []), f"--stanza={stanza}",
         f"--pg1-path={plan.source}", f"--repo={plan.repository}",
         *([plan.past] if plan.past else []),
-        *([include + plan.overlay] if plan.overlay else []),
+        *([f"{prefix}config-include-path={plan.overlay}"] if plan.overlay else []),
     ]  # fmt: skip
     settings = Restore(
         program=SCRIPT, work_dir=work_dir(cluster), data_dir=plan.source,
@@ -202,7 +201,7 @@ def script_files(
         is_suspect=plan.is_suspect, own_roles=sorted(OWN_ROLES),
     )  # fmt: skip
     program = restore_agent.files(node, settings, "restore/pgha-restore.j2", MODULES)
-    later = " ".join(include + overlay for overlay in plan.later)
+    later = later_options(plan.repository, plan.view, plan.later, prefix)
     unit = files.render(
         "restore/pgha-restore.service.j2", cluster=cluster, script=SCRIPT, later=later
     )

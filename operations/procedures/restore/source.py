@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 from pyinfra.api import FactBase
 
 from pgha.agents.common import wal
-from pgha.facts.archive import ArchivedSegment, config_option, past_option
+from pgha.facts.archive import ArchivedSegment, config_option, later_options, past_option
 from pgha.facts.footprint import MatchingPaths
 from pgha.facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
 from pgha.facts.seals import ReaderLogin, SealedView
@@ -89,7 +89,7 @@ class BackupSource:
         past = [f"PGBACKREST_{name.upper().replace('-', '_')}={value}"] if self.past else []
         variables = past if self.number == 1 else [f"PGBACKREST_REPO={self.number}", *past]
         if self.overlay:
-            later = " ".join(f"--config-include-path={overlay}" for overlay in self.later)
+            later = later_options(self.number, self.view, self.later)
             variables += [f"PGBACKREST_CONFIG_INCLUDE_PATH={self.overlay}", f"PGHA_LATER={later}"]
         return variables
 

@@ -37,7 +37,7 @@ def repair(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
 
 
 @operation("Copy archive.info and backup.info from the seals")
-def copy_info(node: Node, plan: RestorePlan, folder: str) -> Commands:
+def copy_info(node: Node, plan: RestorePlan, folder: str = "") -> Commands:
     """Copy their earlier versions into a directory. The next backup unlists deleted backups."""
     stanza, directory = node.cluster.stanza, node.cluster.pgbackrest.sealed[plan.repository].path
     view, directory = plan.view + folder, directory + folder

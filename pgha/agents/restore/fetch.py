@@ -53,8 +53,12 @@ def with_later_passphrases(pgbackrest: list[str]) -> list[list[str]]:
 
     Only they lead to the time between a rotation and the end of the next backup.
     """
-    words = [word for word in pgbackrest if "config-include-path=" not in word]
-    return [[*words, option] for option in os.environ.get("PGHA_LATER", "").split()]
+    commands = []
+    for later in os.environ.get("PGHA_LATER", "").split():
+        options = later.split(",")
+        replaced = tuple(option.partition("=")[0] + "=" for option in options)
+        commands.append([*(word for word in pgbackrest if not word.startswith(replaced)), *options])
+    return commands
 
 
 def _get(pgbackrest: list[str], name: str, path: str, tries: int = 1) -> bool:

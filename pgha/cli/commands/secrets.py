@@ -48,10 +48,10 @@ def rotate(kind: str, names: tuple[str, ...], exclude: tuple[str, ...], yes: boo
         data = {"secrets": ",".join(names) or None}
         run("rotate passwords", data, *excluding(exclude), confirms=asks)
     if kind == "passphrase":
-        if names:
-            raise click.UsageError("All repositories get a new passphrase: leave out the names.")
+        if names or exclude:
+            raise click.UsageError("All repositories and hosts take part: name or exclude none.")
         asks = sys.stdin.isatty() and not yes
-        run("rotate passphrase", None, *excluding(exclude), confirms=asks)
+        run("rotate passphrase", None, confirms=asks)
     if kind == "ca" and names not in (("prepare",), ("replace",)):
         raise click.UsageError("Say which step: `pgha rotate ca prepare`, then `replace`.")
     if kind == "certificates" and names:

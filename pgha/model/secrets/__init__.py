@@ -290,12 +290,13 @@ def _former_passphrases(values: Mapping[str, Any]) -> dict[str, dict[int, str]]:
     former = values.get(FORMER) or {}
     for numbered in former.values() if isinstance(former, dict) else [None]:
         pairs = numbered.items() if isinstance(numbered, dict) else [(0, None)]
-        if not all(type(n) is int and n > 0 and isinstance(text, str) for n, text in pairs):
+        # JSON has no numbers as keys.
+        if not all(re.fullmatch("[1-9][0-9]*", str(n)) and type(text) is str for n, text in pairs):
             raise ClusterError(
                 f"{FORMER} does not contain a number and a text for each passphrase",
                 f"Write it as `{FORMER}: {{<repository>: {{1: …}}}}`.",
             )
-    return dict(former)
+    return {name: {int(n): text for n, text in each.items()} for name, each in former.items()}
 
 
 def _id(values: Mapping[str, Any]) -> str:

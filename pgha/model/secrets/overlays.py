@@ -25,8 +25,3 @@ def number(overlay: str) -> int:
 def folder(overlay: str) -> str:
     """Return what an overlay adds to the path of its repository; "" without an overlay."""
     return passphrase_folder(number(overlay)) if overlay else ""
-
-
-def completed(passphrase: int) -> str:
-    """Return the file that shows that the rotation to a passphrase has reached its end."""
-    return f"{DIRECTORY}/completed-{passphrase}"

@@ -107,7 +107,7 @@ def test_a_killed_rotation_loses_no_moment_and_the_next_run_completes_it() -> No
 def test_restores_find_the_backups_of_both_passphrases() -> None:
     note("after")
     assert restored("between", "--repository offsite") == "between"
-    assert restored("after", "--as-of 1s") == "after"
+    assert [restored(text, "--as-of 1s") for text in ("between", "after")] == ["between", "after"]
     assert "add --repository main-1" in PARIS.run("pgha accidents")
     assert "dropped" in PARIS.run(printed("secrets", "pgha accidents --repository main-1"))
     PARIS.restore(TIMES["between"])

@@ -204,11 +204,13 @@ def follow_the_page() -> None:
         for name in members_of(group):
             bed.on(name, f"cd / && {command}", user="deploy")
 
-    cipher = random_source.token_hex(24)
-    change_secrets(lambda v: v.update(backup_cipher=cipher, generation=v["generation"] + 1))
+    def set_cipher(cipher: str) -> None:
+        change_secrets(lambda v: v.update(backup_cipher=cipher, generation=v["generation"] + 1))
+
+    set_cipher(random_source.token_hex(24))
     assert "main has another passphrase" in TEAM.refused("pgha deploy --yes --phases pgbackrest")
-    TEAM.configure(pgbackrest_bucket=MINIO.settings | {"path": "/pgha/2"})
-    TEAM.run(printed("secrets", "pgha deploy --new-repository"))
+    set_cipher(yaml.safe_load((STOLEN.path / "secrets.yml").read_text())["backup_cipher"])
+    TEAM.run(printed("secrets", "pgha rotate passphrase --yes"))
 
 
 def test_after_the_steps_of_the_manual_a_stolen_folder_opens_nothing() -> None:
@@ -217,6 +219,7 @@ def test_after_the_steps_of_the_manual_a_stolen_folder_opens_nothing() -> None:
     sessions = [bed.connect(port) for port in (bed.RW, bed.RO, bed.POOLED)]
     with writing(TEAM, PROXY) as writes:
         TEAM.sql("CREATE TABLE old AS SELECT 'before the theft' AS note")
+        TEAM.sql("CREATE TABLE theft AS SELECT now()")
         follow_the_page()
         so_far = len(writes.acknowledged)
         bed.wait_until("more writes", lambda: len(writes.acknowledged) > so_far, deadlines.COMMAND)
@@ -234,13 +237,6 @@ def test_after_the_steps_of_the_manual_a_stolen_folder_opens_nothing() -> None:
 
 
 def test_the_team_still_restores_the_old_backups() -> None:
-    passphrase = yaml.safe_load((STOLEN.path / "secrets.yml").read_text())["backup_cipher"]
     TEAM.sql("DROP TABLE old")
-    TEAM.configure(clone_source={"stanza": "pgha", "store": MINIO.settings})
-    change_secrets(
-        lambda values: values["repositories"].update(
-            clone_source=values["repositories"]["main"] | {"passphrase": passphrase}
-        )
-    )
-    TEAM.run("pgha deploy --yes --phases pgbackrest && pgha clone latest --confirm pgha")
+    TEAM.run(f"pgha restore-table public.old --at '{TEAM.sql('TABLE theft')}' --put-back -y")
     assert TEAM.sql("TABLE old") == "before the theft"

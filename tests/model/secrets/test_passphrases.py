@@ -30,6 +30,11 @@ def test_secrets_without_a_rotation_stay_as_they_were():
     assert "former" not in store.text(FIRST)
 
 
+def test_the_numbers_may_be_text_as_in_json():
+    text = store.text(FIRST) + 'former_passphrases: {"main": {"1": "old"}}\n'
+    assert parse(text.encode(), "file").former_passphrases == {"main": {1: "old"}}
+
+
 @pytest.mark.parametrize("value", ["x", "{main: x}", "{main: {one: x}}", "{main: {1: 7}}"])
 def test_malformed_former_passphrases_are_refused(value):
     with pytest.raises(ClusterError, match="a number and a text"):

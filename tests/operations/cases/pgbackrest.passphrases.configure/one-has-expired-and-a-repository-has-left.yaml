@@ -7,6 +7,6 @@ facts:
   - /etc/pgha/pgbackrest-passphrases/offsite-1.d
 commands:
 - rm -rf /etc/pgha/pgbackrest-passphrases/offsite-1.d
-- write /etc/pgha/pgbackrest-passphrases/main-2.d/overlay.conf postgres:postgres 600
-- write /etc/pgha/pgbackrest-passphrases/main-3.d/overlay.conf postgres:postgres 600
+- write /etc/pgha/pgbackrest-passphrases/main-2.d/overlay.conf root:postgres 640
+- write /etc/pgha/pgbackrest-passphrases/main-3.d/overlay.conf root:postgres 640
 - write /usr/local/sbin/pgha-switch-passphrase root:root 755
