@@ -3,6 +3,7 @@
 The tests build on each other.
 """
 
+import re
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -163,5 +164,6 @@ def test_the_old_backups_and_passphrases_are_removed_after_the_retention() -> No
     PARIS.run("pgha deploy -y --phases pgbackrest")
     assert hosts_with(old) == []
     PARIS.run("pgha destroy --delete-backups --confirm 'paris and its backups'")
-    assert not any(map(has_files, (*folders, "far/")))
+    left = re.findall("<Key>(.*?)</Key>", MINIO.request("?list-type=2&prefix=pgha%2F"))
+    assert left == ["pgha/far/pgha-probe", "pgha/pgha-probe"]
     assert hosts_with("a-passphrase-of-its-own") == []
