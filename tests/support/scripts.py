@@ -102,7 +102,8 @@ def values_in(secrets_file: Path) -> list[str]:
     """Return every secret in a secrets file."""
     values = yaml.safe_load(secrets_file.read_text())
     del values["generation"], values["id"]
-    repositories = values.pop("repositories", {}).values()
+    by_repository = (values.pop(name, {}) for name in ("repositories", "former_passphrases"))
+    repositories = [keys for each in by_repository for keys in each.values()]
     return [*map(str, values.values()), *(key for keys in repositories for key in keys.values())]
 
 
