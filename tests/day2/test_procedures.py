@@ -11,7 +11,7 @@ import pytest
 
 from pgha.operations.run import PHASES
 from tests.support.clusters import ROOT
-from tests.support.matrix import UPGRADED
+from tests.support.matrix import READER, UPGRADED
 from tests.support.scripts import Run, data, refused, simulate
 
 pytestmark = pytest.mark.slow
@@ -380,3 +380,12 @@ def test_a_new_key_is_private(path: str, key: str, script: Script, tmp_path: Pat
     run = script(path, None, *folders, role="app", monitoring_networks='["10.9.0.0/24"]')
     assert run.code == 0, run.stderr[-2000:]
     assert [file.stat().st_mode & 0o777 for file in tmp_path.glob(key)] == [0o600]
+
+
+def test_a_quarantine_locks_postgres_out_before_it_admits_readers(script: Script) -> None:
+    run = script("day2/quarantine.py", confirm="pgha", clone_readers=json.dumps([READER]))
+    assert_steps(
+        run,
+        "Lock out the account postgres: pgbackrest",
+        "Allow other clusters to read the repository: pgbackrest",
+    )
