@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from pgha.operations.run import PHASES
-from tests.support.clusters import ROOT
-from tests.support.matrix import READER, UPGRADED
+from tests.support.clusters import READER, ROOT
+from tests.support.matrix import UPGRADED
 from tests.support.scripts import Run, data, refused, simulate
 
 pytestmark = pytest.mark.slow
