@@ -23,7 +23,7 @@ BREAK_IN = "If an intruder may have done this, follow docs/break-in.md."
 AS_OF = "A restore with `--as-of TIME` reads the repository as it was before."
 RELEASE = (
     "On the repository host, `sudo pgha-seals list` shows the files, and"
-    " `sudo pgha-seals release ID` deletes them for good."
+    " `sudo pgha-seals release ID` deletes them permanently."
 )
 STOPPED = (
     f"On the repository host, `journalctl -u {seals.SERVICE}` shows why."

@@ -17,7 +17,7 @@ from tests.support.alerts import PROMTOOL
 from tests.support.rule_inputs import metrics_read, with_dependencies
 
 STEP, BEFORE = 15, 300  # seconds between samples, and before the fault
-SPOT_CHECKS = 50  # one of so many cases is also evaluated with all rules and series
+SPOT_CHECKS = 50  # one case in this many is also evaluated with all rules and series
 DISK = {"mountpoint": "/data", "fstype": "ext4"}
 Labels = dict[str, str]
 Value = float | Callable[[int], float] | None

@@ -115,7 +115,7 @@ def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser("pgha-seals", description=__doc__)
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     actions.add_parser("list", help="show what has vanished from the repositories, and is kept")
-    releasing = actions.add_parser("release", help="delete that for good, and free its space")
+    releasing = actions.add_parser("release", help="delete that permanently, and free its space")
     releasing.add_argument("ids", metavar="ID", type=int, nargs="+")
     # The other actions are for the timer and for pgha.
     actions.add_parser("run")
