@@ -100,7 +100,7 @@ def backup(
         own = _damage_problems(damages.get(number) or {})
         own += _catalog_problems(backups, unreadable, now, limit)
         problems += [f"{prefix}{problem}" for problem in own]
-        repairs += _repair(repository, " ".join(own))
+        repairs += _repair(cluster, repository, " ".join(own))
         if backups:
             last = f"the last ({backups[-1]['type']}) {age(now - backups[-1]['stopped'])} ago"
             evidence.append(f"{prefix}{count(len(backups), 'backup')}, {last}")
@@ -146,30 +146,19 @@ def _damage_problems(damage: Damage) -> list[str]:
     return problems
 
 
-def _repair(repository: settings.Repository, problems: str) -> list[str]:
+def _repair(cluster: Cluster, repository: settings.Repository, problems: str) -> list[str]:
     """Return what to do about damage in a repository."""
     if "Permission denied" in problems and isinstance(repository, settings.Posix):
-        repair = VERBATIM + _give_back(repository.path)
+        path = quote(repository.path)
+        repair = f"{VERBATIM}sudo chown postgres: {path} && sudo pgha-seals repair"
+        if repository.name in cluster.pgbackrest.unprotected:
+            repair = f"{VERBATIM}sudo chown -R postgres: {path} && sudo chmod -R u+rwX {path}"
         return [f"On the host of that directory, run:\n{repair}\n"]
     if "cannot be restored" in problems:
         return [inspection.hint(repository.name)]
     if DAMAGED_CATALOG.search(problems) or NO_BACKUP in problems or "of a link" in problems:
         return ['See "A backup is damaged" in docs/backups.md.']
     return []
-
-
-def _give_back(path: str) -> str:
-    """Return a command that gives postgres a repository, except for the seals.
-
-    postgres can rename root's store within the directory, so only its owner identifies it. chmod
-    follows links, so it does not run as root.
-    """
-    roots = "-user root -group postgres"
-    store = f"-type d {roots} ! -path {quote(f'{path}/*/*')}"
-    unsealed = rf"! -type l ! \( {roots} -perm 440 \)"
-    chown = r"\( -user postgres -o -execdir chown -h postgres: {} \; \)"
-    chmod = "-exec runuser -u postgres -- chmod u+rwX {} +"
-    return f"sudo find {quote(path)} {store} -prune -o {unsealed} {chown} {chmod}"
 
 
 def _unit_problems(units: Mapping[str, UnitState] | None, causes: Mapping[str, str]) -> list[str]:

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from pgha.agents.seals import __main__ as program
-from pgha.agents.seals import quarantine, sealing, status, store, views
+from pgha.agents.seals import quarantine, repair, sealing, status, store, views
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="only root can seal files")
 UID = GID = 54321
@@ -168,7 +168,8 @@ ATTACKS = {
 @pytest.mark.parametrize("attack", ATTACKS)
 def test_the_last_state_is_kept_for_the_whole_retention(host, attack):
     list(host.live(20))
-    before, at = content(host.path), host.now
+    before, at = host.as_of(host.now), host.now
+    assert content(host.path).items() <= before.items()  # and some WAL that has expired
     host.now += 60
     host.intrude(ATTACKS[attack])
     for _ in range(14):
@@ -381,3 +382,42 @@ def test_a_file_that_a_full_disk_has_left_empty_is_no_reserve(host):
         (quarantine.RESERVE / "0").touch()
         quarantine.fill_reserve(0)
         assert {each.stat().st_size for each in quarantine.RESERVE.iterdir()} == {quarantine.BLOCK}
+
+
+def test_a_view_has_what_had_vanished_before_its_time(host):
+    before = content(host.path)
+    host.intrude(f"rm -rf {WAL}")
+    host.seal()
+    assert host.as_of(host.now + HOUR) == before
+
+
+def test_wal_from_during_a_long_backup_is_not_released(host):
+    label = "29990101-000000F"  # a name says nothing about the time
+    host.now = time.time()
+    host.write(f"{BACKUPS}/{label}/bundle/1", "")
+    segment = host.archive()
+    host.seal()
+    host.now += 5 * HOUR
+    host.seal()
+    host.write(f"{BACKUPS}/{label}/backup.manifest", "")
+    host.seal()
+    host.now += 15 * DAY
+    host.intrude(f"rm -f {WAL}/*/{segment}*")
+    host.seal()
+    assert list((host.path / "sealed").rglob(f"{segment}*"))
+
+
+def test_a_repair_gives_postgres_no_seal(host):
+    secret, info = host.path.parent / "secret", host.path / "archive/shop/archive.info"
+    secret.touch(0o600)
+    os.link(secret, host.path / "backup/link")
+    (host.path / "backup/copied").touch(0o000)
+    for path in (info, host.path / WAL):
+        os.chown(path, 0, 0)
+    host.intrude("mv sealed hidden; ln -s ../../secret backup/symbolic")
+    with store.entered(host.repository) as top:
+        host.intrude("mv sealed hidden")
+        repair.give_back(host.repository, top)
+    assert {path.stat().st_uid for path in (secret, *(host.path / "hidden").rglob("*"))} == {0}
+    assert {(host.path / name).stat().st_uid for name in (WAL, "backup/copied")} == {UID}
+    assert info.stat().st_gid == GID

@@ -43,7 +43,7 @@ def test_the_repair_of_permissions_unseals_nothing() -> None:
     bed.on(HOST, "flock /data/pgha-restore-test pgha-seals run")
     before = bed.on(HOST, owners)
     bed.on(HOST, f"chown root:root {REPOSITORY}/backup/pgha/backup.history")
-    (repair,) = re.findall("sudo find .*", described()["backup"])
+    (repair,) = re.findall("sudo chown .*", described()["backup"])
     hide = f"runuser -u postgres -- mv {REPOSITORY}/sealed {REPOSITORY}/hidden"
     bed.on(HOST, f"systemctl stop pgha-seals.timer && pgha-seals run && {hide}")
     bed.on(HOST, repair, user="deploy")

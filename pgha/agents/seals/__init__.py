@@ -9,6 +9,7 @@ It never reads a file of the repository other than to copy it, and follows no li
     expiry.py      which files no restore needs any longer
     views.py       the repository as it was at an earlier time
     quarantine.py  the end of all this after a break-in
+    repair.py      corrects owners and modes
     status.py      the result of the last pass
 """
 

@@ -10,7 +10,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from . import SETTINGS, quarantine, sealing, status, store, views
+from . import SETTINGS, quarantine, repair, sealing, status, store, views
 from .store import PRESENT, VANISHED, VIEWS, Problem, Repository
 
 
@@ -69,7 +69,7 @@ def build_view(repository: Repository, at: int) -> None:
     with store.entered(repository) as top:
         _seal(repository, top)
         print(f"{repository.directory}/{store.NAME}/{views.build(at)}")
-        status.mark_seen(at)
+        status.mark_seen()
 
 
 def list_vanished(repositories: list[Repository]) -> None:
@@ -117,6 +117,7 @@ def _parse_arguments() -> argparse.Namespace:
     actions.add_parser("list", help="show what has vanished from the repositories, and is kept")
     releasing = actions.add_parser("release", help="delete that permanently, and free its space")
     releasing.add_argument("ids", metavar="ID", type=int, nargs="+")
+    actions.add_parser("repair", help="correct owners and modes, and keep the seals")
     # The other actions are for the timer and for pgha.
     actions.add_parser("run")
     actions.add_parser("start")
@@ -146,6 +147,11 @@ def main() -> None:
             list_vanished(repositories)
         case "release":
             release(repositories, arguments.ids)
+            run(repositories)
+        case "repair":
+            for each in repositories:
+                with store.entered(each) as top:
+                    repair.give_back(each, top)
             run(repositories)
         case "as-of":
             numbered = {each.number: each for each in repositories}

@@ -6,16 +6,16 @@ this, since postgres can write it. Only the times at which root has sealed files
 backup releases nothing until it has been there for the whole retention period.
 """
 
-import calendar
+import os
 import re
 import shutil
 from enum import Enum, auto
 from pathlib import Path
-from time import strptime
 
 from . import store
 from .store import PRESENT, REPLACED, VANISHED, VIEWS, Repository
 
+BEGUN = Path("begun")  # has a file for each full backup, with the time of its first file
 MANIFEST = "backup.manifest"
 SEGMENT = re.compile(r"[0-9A-F]{24}-")
 OTHER_WAL = re.compile(r"[0-9A-F]{8}\.history$|[0-9A-F]{24}\.([0-9A-F]{8}\.backup$|partial)")
@@ -95,8 +95,12 @@ def full_backups(folder: Path) -> dict[Path, float]:
 
 def oldest_backup() -> float | None:
     """Return the end of the oldest full backup that is sealed."""
+    return min(_sealed_backups().values(), default=None)
+
+
+def _sealed_backups() -> dict[Path, float]:
     folders = (PRESENT, *store.batches(VANISHED))
-    return min((end for folder in folders for end in full_backups(folder).values()), default=None)
+    return {full: end for folder in folders for full, end in full_backups(folder).items()}
 
 
 def remove_expired(repository: Repository, now: float) -> None:
@@ -110,17 +114,26 @@ def remove_expired(repository: Repository, now: float) -> None:
     for batch in store.batches(REPLACED):
         if store.time_of(batch) < oldest:
             shutil.rmtree(batch)
+    labels = {full.name for full in _sealed_backups()}
+    for mark in BEGUN.glob("*"):
+        if mark.name not in labels:
+            mark.unlink()
     for view in VIEWS.glob("*"):
         if view.stat().st_mtime < now - VIEW_SECONDS:
             shutil.rmtree(view)
 
 
+def note_beginning(label: str, at: float) -> None:
+    """Record the time of a full backup's file, if it is the earliest one."""
+    mark = BEGUN / label
+    if not mark.exists() or at < mark.stat().st_mtime:
+        BEGUN.mkdir(0o700, exist_ok=True)
+        mark.touch()
+        os.utime(mark, (at, at))
+
+
 def _beginning(full: Path) -> float:
-    """Return when a backup has begun. pgha-backup names it after that time, in UTC."""
-    try:
-        return calendar.timegm(strptime(full.name, "%Y%m%d-%H%M%SF"))
-    except ValueError:
-        return 0
+    return mark.stat().st_mtime if (mark := BEGUN / full.name).exists() else 0
 
 
 def _tree(path: Path) -> Path:

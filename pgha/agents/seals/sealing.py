@@ -26,6 +26,7 @@ MODE = 0o440
 MAX_DEPTH = 12  # a file in a tablespace has 9 levels
 BATCH_SECONDS = 10
 NAMES_PER_BLOCK = 32
+FULL_BACKUP = re.compile(r"/backup/[^/]+/([^/]+F)/")
 UNFINISHED = ".pgbackrest.tmp"
 LAST_PASS = Path("last-pass")  # its mtime is when that began
 # The name has changed since its folder was listed.
@@ -111,7 +112,12 @@ class Pass:
             if not (stat.S_ISREG(status.st_mode) and (is_new or self._is_sealed(status))):
                 raise OSError(errno.EPERM, "it does not belong to postgres")
             seal.parent.mkdir(parents=True, exist_ok=True)
-            finished = self._finished(status)
+            # Files from before the first pass may be copies: only their mtime has their age.
+            written = status.st_mtime if self._last_pass is None else status.st_ctime
+            if full := FULL_BACKUP.search(str(seal)):
+                expiry.note_beginning(full[1], written)
+            # postgres can set no ctime. But it can move a folder with old, unsealed files.
+            finished = min(max(written, self._last_pass or 0), self._clock())
             if is_new or status.st_nlink == 1:
                 self._take(file, finished)
                 with suppress(OSError):
@@ -126,14 +132,6 @@ class Pass:
             if os.path.samestat(status, os.lstat(name, dir_fd=folder)):
                 os.link(seal, name + UNFINISHED, dst_dir_fd=folder)
                 os.rename(name + UNFINISHED, name, src_dir_fd=folder, dst_dir_fd=folder)
-
-    def _finished(self, status: os.stat_result) -> float:
-        """Return the time from which views have a file."""
-        if self._last_pass is None:
-            # They may have been copied here. Only the mtime tells when pgBackRest expires them.
-            return min(status.st_mtime, self._clock())
-        # postgres can set no ctime. But it can move a folder with old files that were not sealed.
-        return min(max(status.st_ctime, self._last_pass), self._clock())
 
     def _take_back(self, seals: list[os.DirEntry[str]]) -> None:
         """Undo an administrator's `chown -R`. One file stands for its folder, to keep this fast."""

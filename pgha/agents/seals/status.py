@@ -45,10 +45,9 @@ def of_store(directory: str, problems: list[str]) -> Protection:
     )
 
 
-def mark_seen(after: int) -> None:
+def mark_seen() -> None:
     for batch in store.batches(VANISHED):
-        if store.time_of(batch) > after:
-            _mark(batch).mkdir(exist_ok=True)
+        _mark(batch).mkdir(exist_ok=True)
 
 
 def write(status: Status) -> None:

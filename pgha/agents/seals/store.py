@@ -4,6 +4,7 @@
     sealed/vanished/TIME/   backups and WAL that have left the repository before their time
     sealed/replaced/TIME/   other files that have left it, such as the last backup.info
     sealed/as-of/TIME/      views, which the group postgres can read
+    sealed/begun/           when each full backup began
     sealed/reserve/         space for views on a full disk
 
 The account postgres can rename this folder within the repository, but cannot change or remove it.

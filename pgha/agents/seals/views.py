@@ -53,10 +53,12 @@ def serve_requests(number: int) -> None:
 
 
 def _versions(at: int) -> dict[Path, dict[str, tuple[float, str]]]:
-    """Return the last version of each file until a time, by folder and name: its time and seal."""
-    later = (batch for batch in store.batches(VANISHED, REPLACED) if store.time_of(batch) > at)
+    """Return the last version of each file until a time, by folder and name: its time and seal.
+
+    This includes what had vanished by then. Without it, a restore would silently end too early.
+    """
     folders: dict[Path, dict[str, tuple[float, str]]] = {}
-    for top in (*later, PRESENT):
+    for top in (*store.batches(VANISHED, REPLACED), PRESENT):
         for parent, _, names in os.walk(top):
             below = Path(parent).relative_to(top)
             for name in names:
