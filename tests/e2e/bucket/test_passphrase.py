@@ -163,6 +163,8 @@ def test_the_old_backups_and_passphrases_are_removed_after_the_retention() -> No
     assert [*filter(has_files, folders)] == ["passphrase-3/", "far/backup/"]
     PARIS.run("pgha deploy -y --phases pgbackrest")
     assert hosts_with(old) == []
+    for each in ("stop --force", "--repo=1 --force stanza-delete"):  # as an interrupted destroy has
+        bed.on("node1", f"pgbackrest --stanza=paris {each}", user="postgres")
     PARIS.run("pgha destroy --delete-backups --confirm 'paris and its backups'")
     left = re.findall("<Key>(.*?)</Key>", MINIO.request("?list-type=2&prefix=pgha%2F"))
     assert left == ["pgha/far/pgha-probe", "pgha/pgha-probe"]
