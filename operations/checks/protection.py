@@ -1,6 +1,7 @@
 """An intruder on a database host cannot destroy the backups."""
 
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from pgha.facts.pgbackrest import PgbackrestInfo, Repository
@@ -39,7 +40,9 @@ def collect(node: Node, secrets: Secrets) -> Facts:
     info, buckets = read(PgbackrestInfo, stanza=cluster.stanza), {}
     for bucket in protection.buckets(cluster):
         if info and repositories.find_number(cluster, bucket.name) not in info["errors"]:
-            buckets[bucket.name] = protection.examine(node, bucket, secrets, writes=False)
+            keys = protection.examine(node, bucket, secrets, writes=False)
+            deleted = None if keys.flaw or keys.doubt else protection.deleted(node, bucket, secrets)
+            buckets[bucket.name] = replace(keys, deleted=deleted)
     rotated = [name for name in buckets if secrets.passphrase_number(name) > 1]
     return read(SealStatus) if cluster.pgbackrest.sealed else None, info, buckets, rotated
 
@@ -57,8 +60,8 @@ def evaluate(
     stopped, if sealed files have vanished before their time, or if a bucket's keys can destroy
     versions. Vanished files only cause a warning once `--as-of` has read them. It also warns about
     a bucket that it cannot test, about SFTP, about backups on the database host itself, and about
-    each repository in `pgbackrest_unprotected`. In a bucket, it does not look for deleted backups:
-    the alert `BackupsVanished` does.
+    each repository in `pgbackrest_unprotected`. In S3, it warns about backups that were deleted
+    early, until they would have expired. The alert `BackupsVanished` pages for these in any bucket.
     Do: See "Sealed backups" in docs/backups.md, or "Limit the keys" in docs/bucket.md.
     """
     results, every = {}, repositories.by_number(cluster)
@@ -112,7 +115,6 @@ def _of_directory(cluster: Cluster, name: str, last: LastPass | None) -> CheckRe
 def _of_bucket(
     name: str, bucket: Protection | None, since: int | None, is_rotated: bool
 ) -> CheckResult:
-    """This sees only the catalog of the present passphrase, and lists no versions."""
     if bucket is None:
         return CheckResult("warning", "could not read the bucket", 'Fix the check "backup" first.')
     if bucket.flaw:
@@ -126,8 +128,12 @@ def _of_bucket(
     if bucket.doubt:
         evidence = f"could not test the protection: {bucket.doubt}"
         return CheckResult("warning", evidence, bucket_protection.MANUAL)
+    if labels := bucket.deleted:
+        evidence = f"{count(len(labels), 'backup')} deleted early, the last one {labels[-1]}"
+        return CheckResult("warning", evidence, f"{BREAK_IN} {AS_OF}")
     evidence = f"backups{scope} are protected back to {_time(since)} by versions"
-    return CheckResult("ok", f"{evidence}, and {bucket.expiry} (deleted ones are not looked for)")
+    unknown = " (could not look for deleted ones)" if labels is None else ""
+    return CheckResult("ok", f"{evidence}, and {bucket.expiry}{unknown}")
 
 
 def _full_backup(name: str) -> str:

@@ -4,23 +4,26 @@ A repair looks like any other deploy until it is done. So only a new bucket is r
 first change. Any other one is tested after the last change, and `pgha check` tests all of them.
 """
 
+from collections.abc import Mapping
 from datetime import timedelta
 
 from pydantic import TypeAdapter
 from pyinfra import host, state
 
 from pgha.facts.bucket import HttpsResponse
+from pgha.facts.restorable import CatalogLabels
 from pgha.model.cluster import Cluster, Node
 from pgha.model.deploy.record import Record
 from pgha.model.errors import ClusterError
-from pgha.model.secrets import Secrets
-from pgha.model.settings import bucket_protection, bucket_requests
-from pgha.model.settings.bucket_protection import BucketRepository, Protection
+from pgha.model.secrets import Secrets, overlays, passphrase_folder
+from pgha.model.settings import bucket_history, bucket_protection, bucket_requests
+from pgha.model.settings.bucket_protection import BucketRepository, Protection, Send
 from pgha.model.settings.bucket_requests import Request, Response
-from pgha.model.settings.repositories import AnyRepository, Gcs, Repository
+from pgha.model.settings.repositories import S3, AnyRepository, Azure, Gcs, Repository
 from pgha.model.settings.stores import AnyBucket, Bucket
 from pgha.model.tls import utc_now
 from pgha.operations import operation, run
+from pgha.operations.pgbackrest import repositories
 from pgha.operations.util import failures
 from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import per_run
@@ -44,8 +47,42 @@ def examine(node: Node, bucket: BucketRepository, secrets: Secrets, writes: bool
     """Test a bucket from this host, with its clock."""
     if isinstance(bucket, Gcs):
         return Protection(doubt="pgha cannot test Google Cloud Storage")
-    keys = {name: secrets.key(bucket.name, name).strip() for name in bucket.keys}
+    keys = _keys(bucket, secrets)
+    return bucket_protection.examine(bucket, keys, _sender(node, bucket, keys), writes)
 
+
+def deleted(node: Node, bucket: BucketRepository, secrets: Secrets) -> list[str] | None:
+    """Return the backups that were deleted before their time, or None if that cannot be known."""
+    if not (isinstance(bucket, S3) and bucket.keys):
+        return None
+    cluster, send = node.cluster, _sender(node, bucket, _keys(bucket, secrets))
+    every = set[str]()
+    for number in (passphrases := secrets.passphrases(bucket.name)):
+        folder = bucket.path + passphrase_folder(number)
+        if (labels := bucket_history.completed(folder, cluster.stanza, send)) is None:
+            return None
+        every |= labels
+    missing = bucket_history.not_expired(every, bucket.retention_days, utc_now())
+    # Newest first, since a former passphrase leaves the hosts when its backups have expired.
+    for number in sorted(passphrases, reverse=True):
+        if not missing:
+            break
+        catalog = read(
+            CatalogLabels, fresh=True, stanza=cluster.stanza,
+            repository=repositories.find_number(cluster, bucket.name),
+            config=overlays.path(bucket.name, number) if len(passphrases) > 1 else "",
+        )  # fmt: skip
+        if catalog is None:
+            return None
+        missing -= {*catalog}
+    return sorted(missing)
+
+
+def _keys(bucket: S3 | Azure, secrets: Secrets) -> dict[str, str]:
+    return {name: secrets.key(bucket.name, name).strip() for name in bucket.keys}
+
+
+def _sender(node: Node, bucket: S3 | Azure, keys: Mapping[str, str]) -> Send:
     def send(request: Request, is_anonymous: bool = False) -> Response:
         now = utc_now() + timedelta(seconds=node.clock_ahead)
         server, port, _ = bucket_requests.address(bucket)
@@ -56,7 +93,7 @@ def examine(node: Node, bucket: BucketRepository, secrets: Secrets, writes: bool
         )  # fmt: skip
         return Response(output or "")
 
-    return bucket_protection.examine(bucket, keys, send, writes)
+    return send
 
 
 def refuse_new(node: Node, secrets: Secrets, applied: Record) -> None:

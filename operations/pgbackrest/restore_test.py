@@ -11,7 +11,7 @@ from pgha.facts.postgresql import DatabaseMebibytes
 from pgha.facts.together import Request
 from pgha.model.cluster import SOCKET_DIR, Cluster, Node
 from pgha.model.postgres import patroni_config, session
-from pgha.model.secrets import Secrets
+from pgha.model.secrets import Secrets, overlays
 from pgha.model.settings.repositories import MAIN
 from pgha.model.systems.extensions import PRELOAD
 from pgha.model.systems.sizing import kilobytes
@@ -163,6 +163,7 @@ def _files(node: Node, secrets: Secrets) -> list[File | Directory]:
             each.name: f"{INSPECT} {inspection.arguments(cluster, number)}"
             for number, each in repositories.by_number(cluster).items()
         },
+        overlays=overlays.DIRECTORY,
         buckets={
             repositories.find_number(cluster, each.name): each
             for each in protection.buckets(cluster)

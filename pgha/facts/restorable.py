@@ -165,6 +165,24 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         return Archive(frozenset(segments), histories, path=output[0])
 
 
+class CatalogLabels(PgbackrestFact[list[str] | None]):
+    """Return the labels of the backups of all databases in a repository; None if unreadable."""
+
+    @override
+    def command(self, stanza: str, repository: int, config: str = "") -> StringCommand:
+        return StringCommand(
+            f"{_backrest(stanza, repository, config, '')}"
+            f" {{ backrest --output=json info || echo '[]'; }} | {AS_TEXT}"
+        )
+
+    @override
+    def process(self, output: list[str]) -> list[str] | None:
+        for stanza in json.loads("\n".join(output)):
+            if stanza["status"]["code"] in (OK, NO_BACKUP, *NO_STANZA):
+                return [backup["label"] for backup in stanza["backup"]]
+        return None
+
+
 class StanzaIsDamaged(PgbackrestFact[bool | None]):
     """Return whether both copies of archive.info or backup.info are missing or overwritten.
 

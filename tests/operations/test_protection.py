@@ -3,6 +3,7 @@
 import json
 import re
 from contextlib import nullcontext
+from datetime import UTC, datetime
 from types import SimpleNamespace
 from typing import Any
 
@@ -13,7 +14,7 @@ from pgha.facts.seals import LastPass, SealStatus
 from pgha.model.deploy.record import Record
 from pgha.model.deploy.record import settings as recorded
 from pgha.model.errors import ClusterError
-from pgha.model.settings import bucket_protection
+from pgha.model.settings import bucket_history, bucket_protection
 from pgha.model.settings.bucket_protection import Protection
 from pgha.model.settings.bucket_requests import Request, Response
 from pgha.model.settings.options import Options
@@ -92,6 +93,7 @@ def test_what_is_not_protected_by_design_is_a_warning(settings: Any, evidence: s
         ({"main": Protection("a flaw")}, BACKUPS, "failed", "not protected: a flaw"),
         ({"main": Protection(doubt="a role")}, BACKUPS, "warning", "could not test"),
         ({"main": Protection()}, {"backups": []}, "failed", "no full backup"),
+        ({"main": Protection(deleted=["1F", "2F"])}, BACKUPS, "warning", "2 backups deleted early"),
         ({}, None, "warning", "could not read"),
     ],
 )
@@ -225,3 +227,23 @@ def test_only_a_new_bucket_stops_a_deploy(monkeypatch, situation, is_refused):
     applied = situation.get("applied", Record(settings=before, version="1"))
     with pytest.raises(ClusterError, match="a flaw") if is_refused else nullcontext():
         deploys.begin_deploy(node, SECRETS, applied)
+
+
+def test_backups_before_the_last_old_full_one_may_be_gone() -> None:
+    labels = [f"202603{day:02}-010000F" for day in (1, 8, 15, 22)]
+    labels += [f"{labels[0]}_20260307-010000D", f"{labels[1]}_20260309-010000D"]
+    now = datetime(2026, 3, 22, 1, 5, tzinfo=UTC)
+    assert bucket_history.not_expired(labels, 14, now) == {*labels[1:4], labels[5]}
+    assert bucket_history.not_expired(labels, 30, now) == {*labels}
+
+
+def test_the_history_is_read_to_its_last_page() -> None:
+    labels = ["20260301-010000F", "20260301-010000F_20260302-010000D"]
+    more = "<IsTruncated>true</IsTruncated><NextKeyMarker>a/b</NextKeyMarker>"
+
+    def send(request, is_anonymous=False):
+        is_second = request.query.startswith("key-marker=a%2Fb&")
+        key = f"<Key>2026/{labels[is_second]}.manifest.zst</Key>"
+        return Response(f"HTTP/1.1 200\n\n{key}{'' if is_second else more}</ListVersionsResult>")
+
+    assert bucket_history.completed("/pgha", "shop", send) == {*labels}

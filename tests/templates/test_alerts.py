@@ -232,18 +232,17 @@ def test_the_alerts_of_the_seals(up, last_pass, vanished, alerts, tmp_path: Path
 @pytest.mark.parametrize(
     ("series", "fires"),
     [
-        ({"a": "-9000x9 90000x9"}, True),
-        ({"a": "80000x9 90000x9"}, True),  # a young cluster
-        ({"a": "-9000x9 Inf Inf Inf Inf Inf Inf"}, True),
-        ({"a": "-9000x9 0x9"}, False),  # an expiry
-        ({"a": "Inf Inf 90000x19"}, False),  # the first backup
-        ({"a": "-9000x9 stale", "a/passphrase-2": "_x9 Inf 90000x9"}, False),
+        ({"": "0x20", "one": "90000x9 stale"}, True),
+        ({"": "0x20", "one": "Inf Inf stale", "two": "90000x20"}, True),
+        ({"": "0x20", "one": "Inf Inf 500x7 stale"}, False),  # an expiry
+        ({"": "0x20", "one": "_x5 90000x14"}, False),
+        ({"": "0x9 stale", "one": "90000x9 stale"}, False),  # unreadable, or another retention
     ],
 )
-def test_a_bucket_that_loses_its_oldest_backup_pages(series, fires: bool, tmp_path: Path) -> None:
+def test_a_bucket_that_loses_a_backup_pages(series, fires: bool, tmp_path: Path) -> None:
     (tmp_path / "rules.yml").write_text(RULES)
-    metric = "pgha_check_retention_covered_timestamp_seconds"
-    inputs = {f'{metric}{{{CHECK}, location="{name}"}}': series[name] for name in series}
+    metric = "pgha_check_backup_due_timestamp_seconds"
+    inputs = {f'{metric}{{{CHECK}, backup="{name}"}}': series[name] for name in series}
     inputs[f"pgha_check_finished_timestamp_seconds{{{CHECK}}}"] = "0+60x20"
     query = 'group(count_over_time(ALERTS{alertname="BackupsVanished"}[15m]))'
     samples = [{"labels": "{}", "value": 1}] * fires

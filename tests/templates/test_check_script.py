@@ -39,11 +39,11 @@ def check(
         scheduled=["verify"],
         inspections={"main": "inspect-backups pgha 1"},
         buckets=buckets,
+        overlays=folder / "overlays",
         backup_units={"main": "backup@diff", "offsite": "backup-offsite@diff"},
     )
     text = text.replace("/run/pgha-check-", f"{folder}/run-").replace("/var/metrics", str(folder))
     text = text.replace("/etc/systemd/system", str(folder))
-    text = text.replace("/etc/pgbackrest.conf", f"{folder}/pgbackrest.conf")
     for name, script in {
         "pgbackrest": f'echo "$*" >>log\necho "{output}"\n[ "$3" = check ] || exit {status}'
         "\n[ ! -e down ]",
@@ -122,18 +122,29 @@ def test_the_intact_backups_of_each_repository_are_reported(
     assert [line for line in lines if "repository=" in line] == expected
 
 
-@pytest.mark.parametrize(
-    ("info", "values"),
-    [('{"stop":70},{"stop":800}', [70 + 60 * 86400]), ('{"code":2}', ["+Inf"]), ('"code":99', [])],
-)
-def test_the_oldest_backup_of_a_bucket_is_reported(tmp_path: Path, info: str, values) -> None:
-    (tmp_path / "pgbackrest.conf").write_text("repo1-path=/a\nrepo2-path=/pgha/passphrase-3\n")
+def backups_due(folder: Path, info: str) -> list[str]:
     bucket = S3.model_validate(OFFSITE)
-    check(tmp_path, "report", "archive", info.replace('"', r"\""), buckets={2: bucket})
-    lines = (tmp_path / "pgha_check_archive.prom").read_text().splitlines()
-    labels = f'location="{bucket.url}/passphrase-3",retention_days="60"}}'
-    found = [line.partition('"offsite",')[2] for line in lines if "location=" in line]
-    assert found == [f"{labels} {value}" for value in values]
+    check(folder, "report", "archive", info.replace('"', r"\""), buckets={2: bucket})
+    lines = (folder / "pgha_check_archive.prom").read_text().splitlines()
+    return [line.partition(f'"{bucket.url}",')[2] for line in lines if "location=" in line]
+
+
+def test_each_backup_of_a_bucket_is_due_after_the_next_full_one(tmp_path: Path) -> None:
+    ends = {"1F": 70, "1F_2D": 80, "3F": 800, "3F_4I": 900}
+    info = ",".join(f'{{"label":"{label}","stop":{end}}}' for label, end in ends.items())
+    place, due = 'passphrase="1",retention_days="60"', 800 + 60 * 86400
+    assert backups_due(tmp_path, info) == [
+        f'{place},backup="3F_4I"}} +Inf', f'{place},backup="3F"}} +Inf',
+        f'{place},backup="1F_2D"}} {due}', f'{place},backup="1F"}} {due}', f"{place}}} 0",
+    ]  # fmt: skip
+
+
+def test_only_readable_catalogs_are_reported_but_those_of_all_passphrases(tmp_path: Path) -> None:
+    for number in (1, 2):
+        (tmp_path / f"overlays/offsite-{number}.d").mkdir(parents=True)
+    assert backups_due(tmp_path, '"code":99') == []
+    expected = [f'passphrase="{number}",retention_days="60"}} 0' for number in (1, 2)]
+    assert backups_due(tmp_path, '"code":2') == expected
 
 
 @pytest.mark.parametrize("status", [0, 2, 3, 4])

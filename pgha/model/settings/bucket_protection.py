@@ -37,11 +37,13 @@ class Protection:
     + flaw: how an intruder can destroy the backups
     + doubt: why that could not be tested
     + expiry: what is known about the end of old versions
+    + deleted: the backups that were deleted before their time, if that is known
     """
 
     flaw: str = ""
     doubt: str = ""
     expiry: str = ""
+    deleted: list[str] | None = None
 
 
 class _Doubt(Exception):

@@ -76,6 +76,7 @@ def test_new_hosts_get_access_to_the_old_bucket(before: Before) -> None:
     NEW.add_keys("main", add_keys("second", "second"))
     NEW.add_keys("clone_source", reader | {"passphrase": OLD.secrets()["backup_cipher"]})
     HOME.run(printed(PAGE, "shop2 deploy"))
+    assert all(NEW.secrets()[name] != OLD.secrets()[name] for name in ("backup_cipher", "ca_key"))
 
 
 def test_the_clone_lets_no_client_in_before_the_review(before: Before) -> None:

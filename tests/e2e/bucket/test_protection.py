@@ -51,18 +51,21 @@ def test_a_new_cluster_is_refused_and_works_with_the_printed_policy() -> None:
     assert probes() == 1
 
 
-def test_an_early_expiry_moves_the_metric_of_the_alert() -> None:
-    def covered() -> int:
+def test_an_early_expiry_is_reported_even_if_its_history_is_deleted() -> None:
+    def due() -> dict[str, str]:
         command = f"systemctl start pgha-check@archive; cat {METRICS}/pgha_check_archive.prom"
-        (value,) = re.findall(r"retention_covered.*} (\d+)", bed.on("node1", command))
-        return int(value)
+        return dict(re.findall(r'backup_due.*backup="(.*)"} (.*)', bed.on("node1", command)))
 
-    before = covered()
     SHOP.run("pgha backup full")
-    assert covered() == before
+    before = due()
+    first, second = sorted(before)
+    assert (before[first].isdigit(), before[second]) == (True, "+Inf")
+    assert protection().endswith("never expire")
     bed.on("node1", "flock /data/pgha-restore-test true")  # the first restore test
-    SHOP.pgbackrest("expire --repo1-retention-full-type=count --repo1-retention-full=1")
-    assert covered() > before
+    SHOP.pgbackrest(f"expire --set={first}")
+    SHOP.pgbackrest("--recurse repo-rm backup/shop/backup.history")
+    assert [*due()] == [second]
+    assert protection() == f"warning: 1 backup deleted early, the last one {first}"
 
 
 def test_another_bucket_is_refused() -> None:

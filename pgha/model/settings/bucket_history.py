@@ -1,0 +1,38 @@
+"""Which backups a bucket in S3 should still have. Limited keys cannot hide that.
+
+pgBackRest puts a copy of each backup's manifest into backup.history, and never expires it. Even if
+an intruder deletes such a file, the bucket lists its versions.
+"""
+
+import re
+from collections.abc import Collection
+from datetime import datetime, timedelta
+from urllib.parse import quote
+
+from pgha.model.settings.bucket_protection import Send
+from pgha.model.settings.bucket_requests import Request
+
+LABEL = r"\d{8}-\d{6}F(?:_\d{8}-\d{6}[DI])?"
+
+
+def completed(folder: str, stanza: str, send: Send) -> set[str] | None:
+    """Return the labels of all backups that a repository's folder ever had; None if unknown."""
+    prefix = quote(f"{folder[1:]}/backup/{stanza}/backup.history/", safe="")
+    labels, after = set[str](), ""
+    while True:
+        marker = f"key-marker={quote(after, safe='')}&" if after else ""
+        page = send(Request("GET", query=f"{marker}prefix={prefix}&versions="))
+        if page.status != "200" or not page.first("(</ListVersionsResult>)"):
+            return None
+        labels.update(re.findall(rf"/({LABEL})\.manifest", page))
+        if not page.first("<IsTruncated>(true)"):
+            return labels
+        after = page.first("<NextKeyMarker>([^<]*)")
+
+
+def not_expired(labels: Collection[str], retention_days: int, now: datetime) -> set[str]:
+    """Return the backups from the last full one before the retention period on."""
+    # A label is the time at which a backup began, in any zone.
+    limit = f"{now - timedelta(days=retention_days - 1):%Y%m%d-%H%M%S}"
+    first = max((each for each in labels if each.endswith("F") and each < limit), default="")
+    return {each for each in labels if each >= first}
