@@ -36,11 +36,13 @@ def protection() -> str:
 
 def test_a_new_cluster_is_refused_and_works_with_the_printed_policy() -> None:
     SHOP.add_keys("main", UNLIMITED)
+    listing = "ls -lR /etc/pgha"  # has what the installation of the packages has recorded
+    before = bed.on("node1", listing)
     assert PROBLEM in SHOP.refused("pgha plan")
     refusal = SHOP.refused("pgha deploy -y")
     assert PROBLEM in refusal
     assert 'pgbackrest_unprotected = ["main"]' in refusal
-    assert (bed.on("node1", "ls -d /etc/pgha", check=False), probes()) == ("", 0)
+    assert (bed.on("node1", listing), probes()) == (before, 0)
     (policy,) = re.findall(r"(?ms)^    \{$.*^    \}$", refusal)
     MINIO.add_policy("printed", policy)
     MINIO.add_user("printed", SECRET, "printed")
