@@ -7,6 +7,7 @@ member, runs as that account, or reads one of its files.
 from pyinfra import state
 from pyinfra.api import StringCommand
 
+from pgha.agents.seals import SETTINGS
 from pgha.agents.seals.store import NAME
 from pgha.facts.seals import SCRIPT
 from pgha.model.cluster import Node
@@ -27,6 +28,10 @@ DISABLE_UNITS = (
     "systemctl list-units --all --plain --no-legend 'pgbackrest*' 'pgha-*' 'patroni*' 'postgresql*'"
     " | awk '$2 == \"loaded\" && $1 !~ /^pgha-(seals|firewall)/ { print $1 }'"
     " | xargs -r systemctl disable --now --no-block --quiet"
+)
+NOT_SEALED = (
+    "no deploy has sealed the backups on this host: copy them to a new repository host, and see"
+    ' "Restore onto empty hosts" in docs/restore.md'
 )
 END_PROCESSES = "{ pkill -KILL -u postgres || [ $? = 1 ]; }"
 
@@ -55,6 +60,7 @@ def check() -> tuple[Node, Secrets]:
 @operation("Lock out the account postgres")
 def lock_out(node: Node) -> Commands:
     """End all that postgres and earlier readers run, and give the repositories to root."""
+    yield StringCommand(f"[ -e {SETTINGS} ] || {{ echo '{NOT_SEALED}' >&2; exit 1; }}")
     yield StringCommand(f"{DISABLE_UNITS} && {END_PROCESSES}")
     # This also frees some space, which the next commands need if the disk is full.
     yield StringCommand(f"{SCRIPT} quarantine")

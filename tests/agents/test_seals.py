@@ -211,8 +211,8 @@ def test_a_file_that_is_kept_open_cannot_be_changed_afterwards(host):
     assert writer.stdout.readline() == "open\n"
     assert host.seal() == []
     writer.communicate("go\n")
-    assert host.as_of(host.now) == content(host.path) == before
-    assert path.stat().st_nlink == 2
+    assert host.as_of(host.now) == before
+    assert "spoiled" in path.read_text()  # an administrator's `cp` is not cut short
 
 
 @pytest.mark.parametrize("place", [f"{WAL}/link", f"{BACKUPS}/9F", "archive/shop", "sealed"])
@@ -328,7 +328,10 @@ def test_the_files_of_a_former_passphrase_leave_without_an_alarm(host):
     label = time.strftime("%Y%m%d-%H%M%SF", time.gmtime(host.now))
     host.write(f"passphrase-2/{BACKUPS}/{label}/backup.manifest", "")
     host.seal()
-    host.now += 14 * DAY
+    host.now += 13 * DAY
+    host.write(f"{BACKUPS}/backup.info", "each expiry writes it again")
+    host.seal()
+    host.now += DAY
     host.intrude("rm -rf archive backup")
     assert (host.seal(), host.vanished()) == ([], [])
 
@@ -352,8 +355,8 @@ def test_a_quarantine_ends_all_changes_and_frees_the_reserve(host, monkeypatch):
 def test_an_unusable_repository_does_not_stop_the_quarantine(host, capsys):
     missing = replace(host.repository, name="second", directory=f"{host.path}-missing")
     with pytest.raises(store.Problem, match="no repository"):
-        program.take([missing])
-    program.take([missing, host.repository])
+        program.for_each([missing], quarantine.begin)
+    program.for_each([missing, host.repository], quarantine.begin)
     assert "repository second" in capsys.readouterr().err
     assert host.path.stat().st_uid == 0
 
@@ -415,9 +418,25 @@ def test_a_repair_gives_postgres_no_seal(host):
     for path in (info, host.path / WAL):
         os.chown(path, 0, 0)
     host.intrude("mv sealed hidden; ln -s ../../secret backup/symbolic")
-    with store.entered(host.repository) as top:
-        host.intrude("mv sealed hidden")
-        repair.give_back(host.repository, top)
-    assert {path.stat().st_uid for path in (secret, *(host.path / "hidden").rglob("*"))} == {0}
+    repair.give_back(host.repository)
+    assert {path.stat().st_uid for path in (secret, *(host.path / "sealed").rglob("*"))} == {0}
     assert {(host.path / name).stat().st_uid for name in (WAL, "backup/copied")} == {UID}
     assert info.stat().st_gid == GID
+
+
+def test_a_forged_passphrase_does_not_release_the_keys(host):
+    host.write(f"passphrase-9/{BACKUPS}/F/backup.manifest", "")
+    list(host.live(16))
+    host.intrude("rm -f archive/shop/archive.info")
+    host.seal()
+    assert host.vanished() == [host.now]
+
+
+def test_backups_from_before_the_first_pass_can_be_read_as_of_their_time(host):
+    shutil.rmtree(host.path / "sealed")
+    with store.entered(host.repository, may_create=True):
+        pass
+    host.seal()
+    earlier = host.as_of(SUNDAY + HOUR)
+    assert f"{BACKUPS}/backup.info" in earlier
+    assert sum(name.endswith("manifest") for name in earlier) == 1

@@ -130,7 +130,7 @@ def test_a_deploy_follows_a_destroy(folder: Folder) -> None:
 
 def test_the_backups_of_a_destroyed_cluster_have_its_last_commit(folder: Folder) -> None:
     oldest = bed.on("pgbackrest", "cd /data/pgbackrest && ls -d destroyed-* | head -n 1")
-    move = re.sub(r"destroyed-\w+", oldest, printed("leaving", "sudo -u postgres mv"))
+    move = re.sub(r"destroyed-\w+", oldest, printed("leaving", "sudo -u postgres sh -c"))
     bed.on("pgbackrest", move)
     folder.run(printed("restore", "--new-hosts").strip() + " --confirm pgha")
     assert folder.sql("SELECT sum(id) FROM orders") == "15"

@@ -44,7 +44,7 @@ def test_the_first_deploy_seals_its_backup():
     assert on_repository(f"find {REPOSITORY}/backup/pgha/2* -type f ! -user root") == ""
     assert (protection()["problem"], protection()["vanished"]) == ("", [])
     assert protection()["since"] >= info()["backup"][0]["timestamp"]["stop"]
-    assert on_repository("pgha-seals list") == "Nothing has vanished."
+    assert on_repository("pgha-seals list") == "Nothing has vanished from main."
 
 
 def test_an_expiry_after_the_retention_frees_the_space_without_an_alarm():

@@ -26,7 +26,7 @@ MOVE = (
 )
 # Runs as root, with a repository as its argument. Neither find nor rm follows a link below it.
 DELETE_SEALS = (
-    'cd "$0" && [ "$(stat -c %U .)" = postgres ] &&'
+    'cd "$0" && [ "$(stat -c %G .)" = postgres ] &&'
     f" find . -maxdepth 1 -name {SEALS} -user root -exec rm -rf {{}} +"
 )
 

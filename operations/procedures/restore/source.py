@@ -224,16 +224,25 @@ def _has_backups(source: BackupSource) -> bool:
     return bool(content and content["backups"])
 
 
+def _read_backups(source: BackupSource, database: int = 0) -> Restorable | None:
+    """A view of a time before the first sealing has a later catalog, but not its later backups."""
+    content = source.read(RestorableBackups, database=database)
+    if not (content and source.view):
+        return content
+    at = times.parse(source.as_of).at
+    return content | {"backups": [each for each in content["backups"] if each.stop_time <= at]}
+
+
 def read_repository(source: BackupSource, target: Target) -> tuple[Restorable, Archive]:
     """Return the backups and the WAL archive of a repository; raises ClusterError if unreadable.
 
     For a target before a major upgrade, these are those of the database at that time.
     """
-    backups = source.read(RestorableBackups)
+    backups = _read_backups(source)
     earlier = 0
     if backups and not could_reach(target, backups["backups"]):
         for number in range(backups["database"] - 1, 0, -1):
-            older = source.read(RestorableBackups, database=number)
+            older = _read_backups(source, number)
             if older and could_reach(target, older["backups"]):
                 backups, earlier = older, number
                 break

@@ -7,6 +7,7 @@ import pwd
 import shutil
 import sys
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -52,16 +53,16 @@ def stop(repository: Repository) -> None:
         os.rmdir(store.NAME, dir_fd=top)
 
 
-def take(repositories: list[Repository]) -> None:
-    """Begin the quarantine. One repository is enough for a clone."""
-    is_any_taken = False
+def for_each(repositories: list[Repository], action: Callable[[Repository], None]) -> None:
+    """Report the repositories that cannot be used, and continue. Raises Problem if none can."""
+    is_any_usable = False
     for each in repositories:
         try:
-            quarantine.begin(each)
-            is_any_taken = True
+            action(each)
+            is_any_usable = True
         except (Problem, OSError) as error:
             print(f"repository {each.name}: {error}", file=sys.stderr)
-    if not is_any_taken:
+    if not is_any_usable:
         raise Problem("no repository can be used: repair one, and run this again")
 
 
@@ -72,31 +73,34 @@ def build_view(repository: Repository, at: int) -> None:
         status.mark_seen()
 
 
-def list_vanished(repositories: list[Repository]) -> None:
-    lines = []
-    for each in repositories:
-        with store.entered(each):
-            for batch in store.batches(VANISHED):
-                paths, at = sorted(store.files(batch)), store.time_of(batch)
-                mib = sum((batch / path).stat().st_size for path in paths) / 2**20
-                lines += [
-                    f"{at}  {each.name}: {len(paths)} files, {mib:.0f} MiB, vanished before"
-                    f" {_date(at)}, kept until {_date(at + each.retention_seconds)}",
-                    f"    in {each.directory}/{store.NAME}/{batch}",
-                    *(f"    {str(path)!a}" for path in sorted({*paths[:1], *paths[-1:]})),
-                ]
-    print("\n".join(lines) or "Nothing has vanished.")
+def list_vanished(repository: Repository) -> None:
+    with store.entered(repository):
+        for batch in store.batches(VANISHED):
+            paths, at = sorted(store.files(batch)), store.time_of(batch)
+            mib = sum((batch / path).stat().st_size for path in paths) / 2**20
+            print(
+                f"{at}  {repository.name}: {len(paths)} files, {mib:.0f} MiB, vanished before"
+                f" {_date(at)}, kept until {_date(at + repository.retention_seconds)}",
+                f"in {repository.directory}/{store.NAME}/{batch}",
+                *(ascii(str(path)) for path in sorted({*paths[:1], *paths[-1:]})),
+                sep="\n    ",
+            )
+        if not store.batches(VANISHED):
+            print(f"Nothing has vanished from {repository.name}.")
 
 
 def release(repositories: list[Repository], ids: list[int]) -> None:
     unknown = {*ids}
-    for each in repositories:
-        with store.entered(each):
+
+    def release_in(repository: Repository) -> None:
+        with store.entered(repository):
             for batch in store.batches(VANISHED):
                 if store.time_of(batch) in ids:
                     for folder in (*store.batches(VIEWS), batch):  # views have links, too
                         shutil.rmtree(folder)
                     unknown.discard(store.time_of(batch))
+
+    for_each(repositories, release_in)
     if unknown:
         raise Problem(f"nothing with the ID {min(unknown)} has vanished: see `pgha-seals list`")
 
@@ -144,21 +148,18 @@ def main() -> None:
                     stop(each)
         case "list":
             run(repositories)
-            list_vanished(repositories)
+            for_each(repositories, list_vanished)
         case "release":
             release(repositories, arguments.ids)
             run(repositories)
         case "repair":
-            for each in repositories:
-                with store.entered(each) as top:
-                    repair.give_back(each, top)
+            for_each(repositories, repair.give_back)
             run(repositories)
         case "as-of":
             numbered = {each.number: each for each in repositories}
             build_view(numbered[arguments.number], arguments.time)
-            run(repositories)
         case "quarantine":
-            take(repositories)
+            for_each(repositories, quarantine.begin)
         case "run":
             run(repositories)
 

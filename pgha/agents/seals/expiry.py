@@ -50,8 +50,11 @@ class Expiry:
             return self._of_segment(seal, finished)
         # However old, the info files and histories of timelines are needed by the newest backup.
         if INFO.fullmatch(seal.name) and not has_successor:
-            others = [full for full in self._fulls if _tree(full) != tree]  # a new passphrase's
-            return self._after(finished, others)
+            # They leave with a former passphrase. They have the keys, so they are kept even then.
+            own = [end for full, end in self._fulls.items() if _tree(full) == tree]
+            others = [full for full in self._fulls if _tree(full) != tree]
+            fate = self._after(max(own, default=0), others)
+            return Fate.REPLACED if fate is Fate.RELEASED else fate
         is_usual = INFO.fullmatch(seal.name) or OTHER_WAL.match(seal.name)
         return Fate.REPLACED if is_usual else Fate.VANISHED
 

@@ -9,26 +9,31 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
+from . import store
 from .sealing import MODE
 from .store import PRESENT, Repository, closing
 
 
-def give_back(repository: Repository, top: int) -> None:
-    """Run this in the store."""
-    for parent, folders, names, folder in os.fwalk(dir_fd=top):
-        if os.path.samestat(os.fstat(folder), Path().stat()):
-            folders.clear()
-            continue
-        _give(folder, repository, stat.S_IRWXU)
-        for name in names:
-            flags = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK
-            with suppress(OSError), closing(os.open(name, flags, dir_fd=folder)) as file:
-                status, seal = os.fstat(file), PRESENT / parent / name
-                if seal.is_file() and os.path.samestat(status, seal.stat()):
-                    os.fchown(file, 0, repository.gid)
-                    os.fchmod(file, MODE)
-                elif status.st_nlink == 1:  # another link could be a seal, or a file of the system
-                    _give(file, repository, stat.S_IRUSR | stat.S_IWUSR)
+def give_back(repository: Repository) -> None:
+    with store.entered(repository) as top:
+        for parent, folders, names, folder in os.fwalk(dir_fd=top):
+            if os.path.samestat(os.fstat(folder), Path().stat()):  # the store
+                folders.clear()
+                continue
+            _give(folder, repository, stat.S_IRWXU)
+            for name in names:
+                flags = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK
+                with suppress(OSError), closing(os.open(name, flags, dir_fd=folder)) as file:
+                    _repair(file, PRESENT / parent / name, repository)
+
+
+def _repair(file: int, seal: Path, repository: Repository) -> None:
+    status = os.fstat(file)
+    if seal.is_file() and os.path.samestat(status, seal.stat()):
+        os.fchown(file, 0, repository.gid)
+        os.fchmod(file, MODE)
+    elif status.st_nlink == 1:  # another link could be a seal, or a file of the system
+        _give(file, repository, stat.S_IRUSR | stat.S_IWUSR)
 
 
 def _give(descriptor: int, repository: Repository, permissions: int) -> None:

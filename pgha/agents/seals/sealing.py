@@ -15,7 +15,6 @@ import re
 import stat
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 
 from . import expiry, store
@@ -118,18 +117,18 @@ class Pass:
                 expiry.note_beginning(full[1], written)
             # postgres can set no ctime. But it can move a folder with old, unsealed files.
             finished = min(max(written, self._last_pass or 0), self._clock())
+            if self._last_pass is None and expiry.INFO.fullmatch(name):
+                finished = 0  # views of earlier times have no other version
             if is_new or status.st_nlink == 1:
                 self._take(file, finished)
-                with suppress(OSError):
+                try:
                     _require_no_writer(file)
                     _link(file, seal)
-                    return
-            elif _has_returned(seal, status):
-                return
-            # A sealed file under a second name gets a copy, so that the first one keeps its time.
-            self._copy(file, status, seal, finished)
-            # The repository gets the copy, too, so that it takes no space of its own.
-            if os.path.samestat(status, os.lstat(name, dir_fd=folder)):
+                except OSError:
+                    self._copy(file, status, seal, finished)
+            elif not _has_returned(seal, status):
+                # It is sealed under another name, which must keep its time. So both get a copy.
+                self._copy(file, status, seal, finished)
                 os.link(seal, name + UNFINISHED, dst_dir_fd=folder)
                 os.rename(name + UNFINISHED, name, src_dir_fd=folder, dst_dir_fd=folder)
 
@@ -166,7 +165,7 @@ class Pass:
         return (status.st_uid, status.st_gid, status.st_mode) == sealed
 
     def _is_copy(self, file: os.stat_result, seal: os.stat_result) -> bool:
-        """Return whether root has copied both to this disk, and has not kept the link."""
+        """Return whether a file is unchanged since it or its seal was copied."""
         is_alike = (file.st_size, file.st_mtime_ns) == (seal.st_size, seal.st_mtime_ns)
         return is_alike and self._is_sealed(file)
 
