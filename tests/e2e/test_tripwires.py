@@ -12,7 +12,7 @@ from pgha.model.sql import name_of
 from tests.e2e.support import states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.folder import Folder
-from tests.e2e.support.moving import start_small_source
+from tests.e2e.support.moving import SMALL_LOGIN, start_small_source
 from tests.e2e.support.tripwires import (
     CREATE_OWNER,
     SINCE_17,
@@ -49,7 +49,7 @@ SETTINGS = {
 
 def run(folder: Folder, command: str) -> str:
     pgha = control.program()
-    source = f"postgresql://postgres@{bed.HOSTS['pgbackrest'].address}:{SOURCE_PORT}"
+    source = f"postgresql://{SMALL_LOGIN}@{bed.HOSTS['pgbackrest'].address}:{SOURCE_PORT}"
     start = f'pgha() {{ {pgha} "$@"; }}; SOURCE={source}/{quote(DATABASE, safe="")}'
     return folder.run(f"{start}\n{command}")
 

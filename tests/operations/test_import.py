@@ -1,8 +1,10 @@
 """The decisions of `pgha import`. tests/e2e/test_import.py runs its SQL."""
 
+import shlex
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, cast
+from unittest.mock import Mock
 
 import pytest
 from hypothesis import given
@@ -12,7 +14,16 @@ from psycopg.conninfo import conninfo_to_dict
 from pgha.model.errors import ClusterError
 from pgha.model.procedures.states import Work
 from pgha.operations.checks import postgresql, unfinished
-from pgha.operations.sessions.importing import address, locales, obstacles, roles, settings, switch
+from pgha.operations.sessions.importing import (
+    address,
+    catalog,
+    locales,
+    obstacles,
+    replication,
+    roles,
+    settings,
+    switch,
+)
 from pgha.operations.sessions.importing.catalog import Locale, Relation, Role, Server
 from pgha.operations.sessions.importing.comparison import Result
 from pgha.operations.sessions.importing.obstacles import Survey
@@ -75,6 +86,13 @@ def test_any_value_reaches_libpq_unchanged(value: str) -> None:
     assert conninfo_to_dict(text)["dbname"] == address.parse(text)["user"] == value
 
 
+@given(st.text(st.characters(codec="utf-8", exclude_characters="\0"), min_size=1))
+def test_a_shown_address_can_be_pasted_and_has_no_password(value: str) -> None:
+    values = {"host": "db", "port": "1", "user": value, "dbname": value}
+    (word,) = shlex.split(address.shown({**values, "password": "hunter"}))
+    assert address.parse(word) == values
+
+
 @pytest.mark.parametrize(
     "text",
     [
@@ -88,6 +106,24 @@ def test_a_wrong_source_is_refused_without_quoting_it(text: str) -> None:
     with pytest.raises(ClusterError) as error:
         address.parse(text)
     assert "hunter" not in str(error.value)
+
+
+@pytest.mark.parametrize(
+    ("version", "more", "binding"),
+    [(12, {}, "require"), (12, {"channel_binding": "disable"}, None),
+     (13, {"channel_binding": "disable"}, "require")],
+)  # fmt: skip
+def test_the_way_back_authenticates_the_cluster_unless_it_cannot_and_need_not(
+    monkeypatch: pytest.MonkeyPatch, version: int, more: dict[str, str], binding: str | None
+) -> None:
+    move, subscribe = Mock(), Mock()
+    move.primary.cluster, move.copy.database = cluster_with(), "shop"
+    move.state.source = {"host": "db", "sslmode": "require", **more}
+    monkeypatch.setattr(catalog, "server", lambda _: server(version=version))
+    monkeypatch.setattr(replication, "subscribe", subscribe)
+    switch._subscribe_the_source(move)
+    login = subscribe.call_args.args[1]
+    assert (login["sslmode"], login.get("channel_binding")) == ("require", binding)
 
 
 def test_an_error_does_not_quote_its_statement() -> None:

@@ -2,6 +2,7 @@
 
 import os
 import sys
+from contextlib import suppress
 
 import click
 
@@ -20,7 +21,7 @@ from pgha.operations.sessions.importing import (
     switch,
 )
 from pgha.operations.sessions.importing.move import END_FORMER, Move, Primary, State
-from pgha.operations.sessions.psql import Tools
+from pgha.operations.sessions.psql import SessionError, Tools
 from pgha.operations.util.screen import tell, warn
 
 DIFFERENT = 3  # as for `pgha drift`
@@ -98,7 +99,7 @@ def _copy(move: Move) -> int:
 
 
 def show(primary: Primary, database: str | None) -> int:
-    move = Move(primary, _find(primary, database), "pgha import --status")
+    move = _open(primary, database, "pgha import --status")
     return 0 if status.show_status(move) else DIFFERENT
 
 
@@ -126,7 +127,7 @@ def finish(primary: Primary, database: str | None, keeps: bool) -> int:
     """End an import, and keep or drop the copy."""
     name = _find(primary, database).database
     primary.lock(name)
-    (end.finish if keeps else end.cancel)(Move(primary, _find(primary, name)))
+    (end.finish if keeps else end.cancel)(_open(primary, name))
     return 0
 
 
@@ -135,12 +136,24 @@ def _take(primary: Primary, database: str | None) -> Move:
     name = _find(primary, database).database
     primary.lock(name)
     # Read the import again: the run that held the lock may have changed its state.
-    move = Move(primary, _find(primary, name))
+    move = _open(primary, name)
     if move.state.is_canceled:
         raise ClusterError(f"the import of {name} is being canceled", "Run `pgha import --cancel`.")
     primary.session.run(END_FORMER.format(move.state.name))
     if not move.state.is_switched:  # afterwards, the cluster has to open even without the source
         move.source.session.run(END_FORMER.format(move.state.name))
+        if move.lacked_sslmode:  # so does the subscription that 0.6.0 has created
+            subscription.update_login(move)
+    return move
+
+
+def _open(primary: Primary, database: str | None, application: str = "") -> Move:
+    """Return an import. Refuse one of 0.6.0 whose source is insecure."""
+    move = Move(primary, _find(primary, database), application)
+    # Otherwise, --finish and --cancel would take that source for deleted, and leave its slot.
+    if move.lacked_sslmode:
+        with suppress(SessionError):  # some steps work without the source
+            move.log_in()
     return move
 
 

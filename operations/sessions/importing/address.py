@@ -1,6 +1,7 @@
-"""Connection strings, as URLs and as keyword=value pairs. No error quotes one: it may be secret."""
+"""Connection strings, as URLs and as keyword=value pairs. No error shows a password."""
 
 import re
+import shlex
 from collections.abc import Mapping
 from urllib.parse import unquote
 
@@ -30,6 +31,11 @@ DEFAULTS = {
     "connect_timeout": "10", "keepalives_idle": "20", "keepalives_interval": "10",
     "keepalives_count": "4", "tcp_user_timeout": "60000",
 }  # fmt: skip
+# The errors of libpq if a server does not meet what `secured` adds.
+NO_TLS = "server does not support SSL"
+NOT_AUTHENTICATED = re.compile(
+    f"{NO_TLS}|channel binding|could not find digest|certificate (for|verify failed)"
+)
 
 
 def parse(text: str) -> dict[str, str]:
@@ -69,6 +75,45 @@ def _of_pairs(text: str) -> dict[str, str]:
         values[pair[1]] = re.sub(r"\\(.)", r"\1", pair[2] or pair[3] or "", flags=re.DOTALL)
         position = pair.end()
     return values
+
+
+def secured(values: Mapping[str, str]) -> dict[str, str]:
+    """Return an address that needs TLS and an authenticated server, unless it has an sslmode.
+
+    Keywords override the variables and service files of a host, so these cannot weaken it.
+    """
+    if "sslmode" in values:
+        return {**values}
+    if "sslrootcert" in values:
+        return {**values, "sslmode": "verify-full"}
+    # Without a CA, channel binding shows that the other end knows the verifier of the password.
+    return {"channel_binding": "require", **values, "sslmode": "require"}
+
+
+def refusal(values: Mapping[str, str], reason: str) -> ClusterError:
+    """Return the error for a source that could not be authenticated, with addresses that work."""
+    plain = {k: v for k, v in values.items() if k not in ("channel_binding", "sslrootcert")}
+    if NO_TLS in reason:
+        choices = [f"In clear text, to any server: {shown(plain, sslmode='disable')}"]
+    else:
+        verified = shown(plain, sslmode="verify-full", sslrootcert="/etc/ssl/source-ca.crt")
+        choices = [
+            f"With its CA on each database host: {verified}",
+            f"Encrypted, but to any server: {shown(plain, sslmode='require')}",
+        ]
+    return ClusterError(
+        f"could not authenticate the source: {reason}",
+        "Give the source TLS and a SCRAM password, or run `pgha import` with an address above and"
+        ' the options of this import. See "Secure the connection" in docs/moving-in.md.',
+        choices,
+    )
+
+
+def shown(values: Mapping[str, str], **changes: str) -> str:
+    """Return an address as a word for a shell, without its password."""
+    pairs = without_password({**values, **changes}).items()
+    escaped = (key + "=" + re.sub(r"[\s'\\]", r"\\\g<0>", value) for key, value in pairs)
+    return shlex.quote(" ".join(escaped))
 
 
 def conninfo(values: Mapping[str, str], options: str = FOR_COPIES) -> str:

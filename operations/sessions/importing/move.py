@@ -143,6 +143,9 @@ class Move:
     def __init__(self, primary: Primary, state: State, application: str = "") -> None:
         self.primary, self.state = primary, state
         self.application = application = application or state.name
+        # An address is saved with an sslmode. Only a new one lacks it, or one that 0.6.0 has saved.
+        self.lacked_sslmode = "sslmode" not in state.source
+        state.source = address.secured(state.source)
         self.password = state.source.get("password", "")
         self.login = {**address.without_password(state.source), "application_name": application}
         conninfo = address.conninfo(self.login, address.NO_LIMITS)
@@ -159,6 +162,15 @@ class Move:
             state.name,
             lambda: primary.connect(state.database, application, excluded),
         )
+
+    def log_in(self) -> None:
+        """Connect to the source. Raises SessionError, or the refusal of an insecure source."""
+        try:
+            self.source.session.run("SELECT")
+        except SessionError as error:
+            if self.lacked_sslmode and address.NOT_AUTHENTICATED.search(error.message):
+                raise address.refusal(self.state.source, error.message) from None
+            raise
 
     @cached_property
     def encoding(self) -> str:

@@ -151,6 +151,7 @@ def _survey(move: Move) -> Survey:
 
 def _require_source(move: Move) -> None:
     try:
+        move.log_in()
         version = int(move.source.session.run("SHOW server_version_num")) // 10000
     except SessionError as error:
         raise ClusterError(

@@ -78,7 +78,7 @@ def _subscribe(move: Move, exists: bool) -> None:
 def update_login(move: Move) -> None:
     """Let the subscription use another password, user or option of the source."""
     # Try the new login first: a wrong login must not replace a working one.
-    move.source.session.run("SELECT")
+    move.log_in()
     if move.primary.has_database(move.copy.database) and replication.is_subscribed(move.copy):
         conninfo = literal(address.conninfo(move.state.source))
         move.copy.session.run_secret(f"ALTER SUBSCRIPTION {move.state.name} CONNECTION {conninfo}")

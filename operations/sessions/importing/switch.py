@@ -185,15 +185,23 @@ def _subscribe_the_source(move: Move) -> None:
     login = {
         "host": cluster.haproxy.virtual_ip or ",".join(cluster.client_addresses),
         "port": str(cluster.haproxy.rw_port), "dbname": move.copy.database, "user": name,
-        "password": password, "sslmode": "require",
+        "password": password, "sslmode": "require", "channel_binding": "require",
     }  # fmt: skip
     # A managed service cannot be given the cluster's CA. Channel binding takes its place: the other
-    # end of the TLS connection has to know the role's verifier. PostgreSQL 12 lacks this option.
-    if catalog.server(move.source.session)["version"] > 12:
-        login["channel_binding"] = "require"
+    # end of the TLS connection has to know the role's verifier. libpq 12 lacks this option.
+    is_waived = move.state.source.get("channel_binding") == "disable"
+    if is_waived and catalog.server(move.source.session)["version"] == 12:
+        del login["channel_binding"]
     try:
         replication.subscribe(move.source, login, copies=False)
     except SessionError as error:
+        if "channel_binding" in error.message:
+            raise ClusterError(
+                "there is no way back: PostgreSQL 12 cannot authenticate the cluster",
+                "To accept any server, first run `pgha import` with the address above and the"
+                f" options of this import. {obstacles.NO_WAY_BACK}",
+                [address.shown(move.state.source, channel_binding="disable")],
+            ) from None
         raise ClusterError(
             f"there is no way back: the source could not subscribe to {address.label(login)}:"
             f" {error.message}",

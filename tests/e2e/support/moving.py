@@ -22,11 +22,16 @@ from tests.testbed.hosts import subnet
 PGHA = [sys.executable, "-m", "pgha"]
 APT = "apt-get -q update && apt-get -q -y --no-install-recommends install"
 PAUSE_SECONDS = 0.02  # between two writes of a client
+SMALL_LOGIN = "postgres:Small-source-1"
 SMALL_SOURCE = f"""set -e; cd /var/lib/postgresql; export PGPORT=5433
 PATH=$(echo /usr/lib/postgresql/*/bin):$PATH
 initdb -D source -A trust --no-sync --locale C.UTF-8 >/dev/null
-echo 'host all all {subnet(bed.NAME)} trust' >>source/pg_hba.conf
+openssl req -x509 -newkey rsa -nodes -subj /CN=source \\
+    -keyout source/server.key -out source/server.crt 2>/dev/null
+echo 'ssl = on' >>source/postgresql.conf
+echo 'hostssl all all {subnet(bed.NAME)} scram-sha-256' >>source/pg_hba.conf
 pg_ctl -D source -sw -l source/log -o '-c listen_addresses=* -c wal_level=logical' start
+psql -qc "ALTER ROLE postgres PASSWORD '{SMALL_LOGIN.partition(":")[2]}'"
 psql -qc 'CREATE ROLE shop LOGIN' -c 'CREATE DATABASE shop OWNER shop'
 psql -qU shop shop -c 'CREATE TABLE items (id serial PRIMARY KEY, name text)' \\
     -c "INSERT INTO items (name) SELECT md5(g::text) FROM generate_series(1, 1000) AS g"
@@ -36,7 +41,7 @@ psql -qU shop shop -c 'CREATE TABLE items (id serial PRIMARY KEY, name text)' \\
 def start_small_source(host: str) -> str:
     """Start another server on a host with PostgreSQL's programs, and return its URL."""
     bed.on(host, SMALL_SOURCE, user="postgres")
-    return f"postgresql://postgres@{bed.HOSTS[host].address}:5433/shop"
+    return f"postgresql://{SMALL_LOGIN}@{bed.HOSTS[host].address}:5433/shop"
 
 
 def pgha(*arguments: str, status: int = 0, folder: Path = bed.ROOT, **environment: str) -> str:
