@@ -1,4 +1,4 @@
-"""The hosts themselves: free disk space, pending restarts, SELinux, and security updates."""
+"""The hosts themselves: free disk space, pending restarts, SELinux, and pending updates."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -10,7 +10,7 @@ from pgha.facts.selinux import SelinuxDenials
 from pgha.facts.services import OutdatedServices
 from pgha.facts.together import Request
 from pgha.model.cluster import Cluster, Node
-from pgha.model.procedures.upgrade.minor import Update, own_packages
+from pgha.model.procedures.upgrade.minor import Update, own_packages, part_of
 from pgha.model.secrets import Secrets
 from pgha.model.settings.stores import S3Store
 from pgha.model.systems.versions import NEWER_HINT, UNTESTED_HINT, Feature, Program, untested
@@ -114,16 +114,18 @@ def denials(_: Cluster, found: Mapping[str, Sequence[str] | None]) -> CheckResul
 
 
 class Versions(NamedTuple):
-    """A host's version of etcd, "" without it, and the security updates of the cluster's packages.
+    """A host's version of etcd, "" without it, and the updates that it should install.
 
-    + security: None if the package manager could not list them
+    + updates: None if the package manager could not list them
     + untested: a sentence for each program that is newer than the tested ones
+    + pgbouncer: its version, "" without it
     """
 
     etcd: str
-    security: Sequence[Update] | None
+    updates: Sequence[Update] | None
     untested: Sequence[str] = ()
     can_read_old_versions: bool = True
+    pgbouncer: str = ""
 
 
 def updates_request(node: Node) -> Request:
@@ -135,39 +137,53 @@ def collect_versions(node: Node, _: Secrets) -> Versions:
     """Read the package lists that this host has; it downloads them once a day."""
     _fact, arguments = updates_request(node)
     updates, own = read(PackageUpdates, **arguments), arguments["only_for"]
-    security = updates and [u for u in updates if u.is_security and u.package in own]
+    # PGDG marks no update as a security update, and neither do Debian's point releases.
+    listeners = {*filter(part_of, own), *(program.package(node.platform) for program in Program)}
+    updates = updates and [
+        u for u in updates if u.package in own and (u.is_security or u.package in listeners)
+    ]
     installed = packages.versions(node, node.name)
     etcd = installed.get(Program.ETCD.package(node.platform), "")
     uses_s3 = node.takes_backups and isinstance(node.cluster.pgbackrest.bucket, S3Store)
     can_read = not uses_s3 or packages.supports(node, Feature.MANY_VERSIONS)
-    return Versions(etcd, security, (*untested(node.platform, installed),), can_read)
+    pgbouncer = installed.get(Program.PGBOUNCER.package(node.platform), "")
+    return Versions(etcd, updates, (*untested(node.platform, installed),), can_read, pgbouncer)
 
 
 def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
-    """No package of the cluster has a pending security update, or is newer than pgha's tests.
+    """No server program of the cluster has a pending update, or is newer than pgha's tests.
 
-    It only warns. Each minor release of PostgreSQL from PGDG counts as a security update. It also
-    warns if pgBackRest is too old to restore deleted backups from the versions in S3.
+    It only warns. Each update counts, from any repository, for PostgreSQL, Patroni, etcd, HAProxy,
+    PgBouncer, keepalived, pgBackRest and the programs for monitoring. For the cluster's other
+    packages, only security updates count. It also warns if pgBackRest is too old to restore deleted
+    backups from the versions in S3. Known vulnerabilities without an update are only named.
     Do: See "Install minor releases" in docs/upgrades.md.
     """
     if not found:
         return None
     hosts = defaultdict[str, list[str]](list)
     for name, each in found.items():
-        for update in each.security or ():
+        for update in each.updates or ():
             hosts[f"{update.package} {update.new}"].append(name)
     if hosts:
         pending = "; ".join(f"{update} on {', '.join(names)}" for update, names in hosts.items())
-        return CheckResult("warning", f"security updates: {pending}", f"Run {command('upgrade')}.")
+        return CheckResult("warning", f"pending updates: {pending}", f"Run {command('upgrade')}.")
     if newer := dict.fromkeys(sentence for each in found.values() for sentence in each.untested):
         return CheckResult("warning", "; ".join(newer), UNTESTED_HINT)
     if not all(each.can_read_old_versions for each in found.values()):
         return CheckResult("warning", Feature.MANY_VERSIONS.limit, NEWER_HINT)
-    if unread := [name for name, each in found.items() if each.security is None]:
+    if unread := [name for name, each in found.items() if each.updates is None]:
         hint = f"Run {command('upgrade', preview='yes')}, which downloads the package lists."
         return CheckResult("warning", f"could not list the updates of {', '.join(unread)}", hint)
     notes = dict.fromkeys(_etcd_note(each.etcd) for each in found.values() if each.etcd)
+    notes |= dict.fromkeys(_pooler_note(e.pgbouncer) for e in found.values() if e.pgbouncer)
     return CheckResult("ok", "; ".join(["no security update is pending", *filter(None, notes)]))
+
+
+def _pooler_note(version: str) -> str:
+    """Name a flaw that clients can reach, while the repositories offer no version without it."""
+    flaw = Feature.SEPARATE_CLIENTS
+    return "" if flaw.is_in(version) else f"PgBouncer {version} ({flaw.limit})"
 
 
 def _etcd_note(version: str) -> str:

@@ -10,7 +10,6 @@ from typing_extensions import override
 
 from pgha.facts import Fact
 from pgha.model.procedures.upgrade.minor import Update
-from pgha.model.systems.versions import numbers
 
 Family = Literal["debian", "el"]
 
@@ -198,16 +197,7 @@ class PackageUpdates(Fact[list[Update] | None]):
         if output[-1] != "end":
             return None
         rows = map(str.split, output[:-1])
-        # PGDG does not mark security updates, but most minor releases of PostgreSQL are.
-        return [
-            Update(name, old, new, "-security" in origin or _is_pgdg_server(name, old, new))
-            for name, old, new, origin in rows
-        ]
-
-
-def _is_pgdg_server(name: str, old: str, new: str) -> bool:
-    is_server = re.fullmatch(r"postgresql-\d+|postgresql\d+-server", name)
-    return bool(is_server) and "pgdg" in new.lower() and numbers(old) != numbers(new)
+        return [Update(name, old, new, "-security" in origin) for name, old, new, origin in rows]
 
 
 class AptSources(Fact[list[str]]):

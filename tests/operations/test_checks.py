@@ -14,6 +14,7 @@ from pgha.facts.archive import ArchivedSegment, SwitchedWal
 from pgha.facts.files import UnitState
 from pgha.facts.gate import GateState
 from pgha.facts.network import RoutedSessions, Session
+from pgha.facts.packages import PackageUpdates
 from pgha.facts.patroni import PatroniViews, View
 from pgha.facts.pgbackrest import Backup, Repository
 from pgha.facts.postgresql import Values
@@ -194,11 +195,10 @@ def test_a_pending_security_update_is_a_warning(cluster: Cluster) -> None:
 
 
 def test_an_untested_version_is_a_warning(cluster: Cluster) -> None:
-    check, readings = next(c for c in checks.CHECKS if c.name == "versions"), Readings(dict)
     facts = {"PackageUpdates": [], "InstalledPackages": {"patroni": "1:4.10.0-1"}}
-    arguments = {"checks": [check], "readings": readings}
-    harness.run(checks.run_checks, {"facts": facts, "arguments": arguments})
-    expect(hosts.versions(cluster, readings["versions"]), "warning", "Patroni 4.10.0 is newer")
+    expect(
+        hosts.versions(cluster, versions_of("node1", facts)), "warning", "Patroni 4.10.0 is newer"
+    )
 
 
 def test_unreadable_package_lists_are_a_warning(cluster: Cluster) -> None:
@@ -214,13 +214,47 @@ def test_a_vulnerability_behind_the_firewall_is_no_warning(cluster: Cluster) -> 
     )
 
 
-def test_hosts_report_only_security_updates_of_the_clusters_packages(cluster: Cluster) -> None:
-    check = next(check for check in checks.CHECKS if check.name == "versions")
-    updates = [FIX, FIX._replace(package="openssl"), Update("haproxy", "3.0.11", "3.0.12")]
-    readings = Readings(dict)
-    case = {"host": "haproxy", "facts": {"PackageUpdates": updates}}
-    harness.run(checks.run_checks, {**case, "arguments": {"checks": [check], "readings": readings}})
-    assert readings["versions"] == {"haproxy": hosts.Versions("", [FIX])}
+def test_a_pgbouncer_without_the_fixes_of_1_26_2_is_named(cluster: Cluster) -> None:
+    def result(version: str) -> CheckResult | None:
+        facts = {"PackageUpdates": [], "InstalledPackages": {"pgbouncer": version}}
+        return hosts.versions(cluster, versions_of("haproxy", facts))
+
+    for version in ("1.24.1-1+deb13u3", "1.26.1-1"):
+        expect(result(version), "ok", f"PgBouncer {version}", "CVE-2026-145683")
+    assert result("1.26.2-1.pgdg13+1") == CheckResult("ok", "no security update is pending")
+
+
+def versions_of(host: str, facts: object, **case: object) -> dict[str, hosts.Versions]:
+    check, readings = next(c for c in checks.CHECKS if c.name == "versions"), Readings(dict)
+    arguments = {"checks": [check], "readings": readings}
+    harness.run(checks.run_checks, {"host": host, "facts": facts, "arguments": arguments, **case})
+    return readings["versions"]
+
+
+@pytest.mark.parametrize(
+    ("platform", "host", "names"),
+    [
+        ("debian", "haproxy", "pgbouncer haproxy keepalived prometheus-pgbouncer-exporter"),
+        ("debian", "node1", "postgresql-18 patroni etcd-server pgbackrest"),
+        ("debian", "node1", "prometheus-node-exporter prometheus-postgres-exporter"),
+        ("el8", "node1", "postgresql18-server patroni etcd pgbackrest node_exporter"),
+    ],
+)
+def test_each_update_of_a_program_that_listens_is_a_warning(
+    cluster: Cluster, platform: str, host: str, names: str
+) -> None:
+    settings = {"monitoring_networks": ["10.9.0.0/24"]}
+    for name in names.split():
+        updates = PackageUpdates().process([f"{name} 9.1-1.pgdg13+1 9.1-2.pgdg13+1 pgdg", "end"])
+        found = versions_of(host, {"PackageUpdates": updates}, platform=platform, cluster=settings)
+        expect(hosts.versions(cluster, found), "warning", f"{name} 9.1-2.pgdg13+1 on {host}")
+
+
+def test_other_packages_of_the_cluster_count_only_with_a_security_update(cluster: Cluster) -> None:
+    libpq, openssl = (FIX._replace(package=name) for name in ("libpq5", "openssl"))
+    updates = [libpq, openssl, Update("postgresql-client-18", "18.1", "18.2")]
+    found = versions_of("haproxy", {"PackageUpdates": updates})
+    assert found == {"haproxy": hosts.Versions("", [libpq])}
     assert hosts.versions(cluster, {}) is None
 
 

@@ -129,6 +129,16 @@ class Feature(Enum):
         "clients can stop PgBouncer without a login (CVE-2026-6668, CVE-2026-19888,"
         " CVE-2026-107349)",
     )  # fmt: skip
+    SINGLE_STARTUP = (
+        Program.PGBOUNCER, ("1.26.1",),
+        "the password of a user in PgBouncer's `auth_file` lets a client log in as any other"
+        " (CVE-2026-107350); pgha puts no usable password there",
+    )  # fmt: skip
+    SEPARATE_CLIENTS = (
+        Program.PGBOUNCER, ("1.26.2",),
+        "a pooled client can run SQL as another role (CVE-2026-145683), and PgBouncer can crash"
+        " (CVE-2026-145684, CVE-2026-145687)",
+    )  # fmt: skip
     COMPLETE_AUTHENTICATION = (
         Program.ETCD, ("3.4.44", "3.5.30", "3.6.11"),
         "clients can bypass etcd's authentication (CVE-2026-33343, CVE-2026-33413)",

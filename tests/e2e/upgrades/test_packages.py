@@ -53,6 +53,7 @@ def pooled_reads() -> Iterator[list[str]]:
 def test_from_debians_packages_to_those_of_pgdg() -> None:
     change_settings(packages_source="pgdg")
     bed.deploy()
+    assert "pgbouncer 1.26" in pgha("check"), "PGDG does not mark it as a security update"
     before = started("node1", "patroni")
     preview = pgha("upgrade", "--preview")
     assert " 4.0.7" in preview
@@ -68,7 +69,7 @@ def test_from_debians_packages_to_those_of_pgdg() -> None:
 
 def test_pooled_clients_see_no_error() -> None:
     publish_updates(*BEHIND_THE_POOLS)
-    assert "security updates: " in pgha("check")
+    assert "pending updates: " in pgha("check")
     timeline, pooler = bed.TARGET.timeline(), started("node1", "pgbouncer")
     with writing() as clients, pooled_reads() as read_errors:
         output = pgha("upgrade", "-y")

@@ -104,9 +104,7 @@ def test_pgbackrest_has_to_end_with_one_version() -> None:
     [
         ("libpq5 17.6-0 17.7-0 stable,stable-security", True),
         ("haproxy 3.0.11-1 3.0.11-2 stable", False),
-        ("postgresql-18 18.1-1.pgdg13+1 18.2-1.pgdg13+1 trixie-pgdg", True),
-        ("postgresql-18 18.1-1.pgdg13+1 18.1-1.pgdg13+2 trixie-pgdg", False),
-        ("postgresql18-server 18.1-1PGDG.rhel9 18.2-1PGDG.rhel9 -", True),
+        ("rclone 1.57.0-1.el9 1.57.0-2.el9 -security", True),
     ],
 )
 def test_security_updates_are_recognized(line: str, is_security: bool) -> None:
