@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from pyinfra import host
 
-from pgha.facts.postgresql import HAS_APPLICATIONS, SERVICE, Access, PoolerAccess
+from pgha.facts.postgresql import SERVICE, Access, PoolerAccess
 from pgha.model.cluster import Node
 from pgha.model.postgres import pools
 from pgha.model.secrets import scram
@@ -48,17 +48,11 @@ VERIFIER = (
 # The function runs as the superuser. PostgreSQL searches the caller's temporary schema first unless
 # the path names it, so the role pgbouncer could replace a catalog or a type with its own code.
 SEARCH_PATH = "pg_catalog, pg_temp"
-# A second barrier, unless applications may need temporary tables.
-REVOKE_TEMPORARY = (
-    f"DO $$BEGIN IF NOT {HAS_APPLICATIONS}"
-    " THEN REVOKE TEMPORARY ON DATABASE postgres FROM PUBLIC; END IF; END$$;"
-)
 ACCESS = (
     "DO 'BEGIN CREATE ROLE pgbouncer; EXCEPTION WHEN duplicate_object THEN END';",
     f"ALTER ROLE pgbouncer {SERVICE};",
     "CREATE SCHEMA IF NOT EXISTS pgbouncer;",
     "ALTER SCHEMA pgbouncer OWNER TO postgres;",
-    REVOKE_TEMPORARY,
     "CREATE OR REPLACE FUNCTION pgbouncer.verifier(role text)"
     " RETURNS TABLE (rolname text, rolpassword text) LANGUAGE sql STABLE SECURITY DEFINER"
     f" SET search_path = {SEARCH_PATH} AS $${VERIFIER}$$;",

@@ -10,6 +10,7 @@ from pgha.facts.databases import ImportRoles, ServerObjects, StatementError
 from pgha.model import databases
 from pgha.model.cluster import Node
 from pgha.model.databases import (
+    common,
     deleted_roles,
     excess,
     existing_objects,
@@ -104,6 +105,11 @@ def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
         yield f"not created again: the replication slot {slot} was lost. {slots.LOST_HINT}"
     for access in existing_objects.locked_out_owners(wanted, state):
         yield f'the new owner ends the access of {access} (to keep it, add the role to "connect")'
+    if owners := common.owners_in_template(state):
+        yield (
+            f"template1 contains objects of {some(owners)}, so deploys copy template0 instead:"
+            ' see "Teams are separate" in docs/databases.md'
+        )
     # Compare with all declared objects: in a restore, `wanted` lacks the slots.
     if others := databases.undeclared(_wanted(node), state):
         advice = '(add one to manage it, or set it to {"state": "absent"} to drop it)'
@@ -275,4 +281,6 @@ def _script(changes: list[Statement]) -> list[str]:
         if sql.startswith("CREATE DATABASE"):
             lines.append(FREE_TEMPLATE)
         lines.append(sql)
+        if sql.startswith('REVOKE CONNECT ON DATABASE "template1"'):
+            lines.append(FREE_TEMPLATE)  # PostgreSQL checks this privilege only at a login
     return lines

@@ -29,6 +29,28 @@ SELECT json_build_object(
             SELECT FROM pg_available_extensions WHERE name = extname AND extversion = '1.10'
             AND default_version <> '1.10')),
     'available', (SELECT json_agg(name) FROM pg_available_extensions),
+    'public_storage', ARRAY(
+        SELECT format('%s ON %s %s', privilege_type, kind, string_agg(name, ', ' ORDER BY name))
+        FROM (SELECT 'DATABASE', quote_ident(datname), coalesce(datacl, acldefault('d', datdba))
+              FROM pg_database WHERE datname = 'postgres'
+              UNION ALL SELECT 'SCHEMA', quote_ident(nspname), nspacl FROM pg_namespace
+              UNION ALL SELECT 'FUNCTION', oid::regprocedure::text,
+                               coalesce(proacl, acldefault('f', proowner))
+              FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace
+              AND proname ~ '^lo(_creat|_from_bytea|_put|_truncate|write)'
+        ) AS object (kind, name, acl), aclexplode(acl)
+        WHERE grantee = 0 AND privilege_type IN ('CREATE', 'TEMPORARY', 'EXECUTE')
+        GROUP BY kind, privilege_type ORDER BY kind, privilege_type),
+    'residents', ARRAY(
+        SELECT rolname FROM pg_roles, pg_database d
+        WHERE datname = 'postgres' AND NOT rolsuper AND pg_roles.oid IN (
+            SELECT datdba
+            UNION SELECT refobjid FROM pg_shdepend JOIN pg_class c ON c.oid = objid
+            WHERE dbid = d.oid AND classid = c.tableoid AND relpersistence <> 't'
+            -- Monitoring tools have privileges on the views of PostgreSQL and of extensions.
+            AND c.oid >= 16384 AND (c.tableoid, c.oid) NOT IN (
+                SELECT classid, objid FROM pg_depend WHERE deptype = 'e'))
+        ORDER BY 1),
     'roles', (SELECT json_object_agg(rolname, json_build_object(
         'login', rolcanlogin,
         'superuser', rolsuper,

@@ -33,11 +33,6 @@ REWIND_FUNCTIONS = [
     "pg_read_binary_file(text)",
     "pg_read_binary_file(text, bigint, bigint, boolean)",
 ]
-# An adopted server can have applications in the database postgres.
-HAS_APPLICATIONS = (
-    "EXISTS (SELECT FROM pg_class JOIN pg_roles ON pg_roles.oid = relowner"
-    " WHERE NOT rolsuper AND relpersistence <> 't')"
-)
 
 
 class Query(Fact[T]):
@@ -153,8 +148,7 @@ SELECT json_build_object(
         SELECT FROM pg_authid r, p JOIN pg_namespace n ON n.oid = pronamespace
         WHERE rolname = 'pgbouncer' AND {IS_SERVICE}
         AND (r.oid, 'USAGE') IN (SELECT grantee, privilege_type FROM aclexplode(nspacl))
-        AND prosecdef AND proowner = 'postgres'::regrole AND nspowner = proowner
-        AND (NOT has_database_privilege('public', 'postgres', 'TEMP') OR {HAS_APPLICATIONS})),
+        AND prosecdef AND proowner = 'postgres'::regrole AND nspowner = proowner),
     'source', (SELECT prosrc FROM p),
     'parameters', (SELECT proconfig FROM p),
     'open_to', (SELECT coalesce(json_agg(coalesce(r.rolname, 'public') ORDER BY 1), '[]')

@@ -54,6 +54,7 @@ def adopted(deployed: None) -> bed.Run:
     secrets = yaml.safe_load(file.read_text())
     secrets["roles"]["zabbix"] = PASSWORD
     file.write_text(yaml.safe_dump(secrets))
+    bed.sql(bed.primary(), "GRANT CONNECT ON DATABASE template1 TO app")
     with bed.connect(bed.POOLED, dbname="template1") as connection:  # PgBouncer keeps its session
         connection.execute("SELECT")
     return bed.deploy(*page(ROLES, DATABASES))

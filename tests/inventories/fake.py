@@ -66,6 +66,8 @@ _objects = {
     "libraries": "",
     "has_statements": True,
     "available": [],
+    "public_storage": [],
+    "residents": [],
 }
 _psql = {
     "slots": 0,

@@ -73,9 +73,3 @@ def test_a_membership_does_not_hide_a_revoked_privilege(server, other):
 def test_a_changed_search_path_is_noticed(server):
     server.sql(f"{GRANT} ALTER FUNCTION pgbouncer.verifier SET search_path = pg_catalog")
     assert not is_granted(access(server))
-
-
-@pytest.mark.parametrize(("before", "may"), [("", "f"), ("ALTER TABLE t OWNER TO app;", "t")])
-def test_temporary_tables_stay_allowed_only_for_applications_in_postgres(server, before, may):
-    server.sql(f"CREATE TABLE t (); {before} {GRANT}")
-    assert server.sql("SELECT has_database_privilege('pgbouncer', 'postgres', 'TEMP')") == may

@@ -54,8 +54,7 @@ UNION SELECT format(statement, identity) FROM object, unnest(ARRAY[
     'ALTER FUNCTION %s SECURITY INVOKER', 'ALTER FUNCTION %s RESET ALL',
     'GRANT ALL ON FUNCTION %s TO app', 'GRANT ALL ON FUNCTION %s TO PUBLIC']) statement
 WHERE type = 'function'
-UNION VALUES ('GRANT TEMPORARY ON DATABASE postgres TO PUBLIC'),
-    ('ALTER ROLE pgbouncer PASSWORD ''a'''), ('ALTER ROLE monitoring PASSWORD ''a''')
+UNION VALUES ('ALTER ROLE pgbouncer PASSWORD ''a'''), ('ALTER ROLE monitoring PASSWORD ''a''')
 ORDER BY 1
 """
 

@@ -68,6 +68,8 @@ def server(
         libraries=libraries,
         has_statements=True,
         available=[],
+        public_storage=[],
+        residents=[],
     )
 
 

@@ -6,6 +6,7 @@ from typing import Any
 from pydantic import TypeAdapter, ValidationError
 
 from pgha.model.databases import (
+    common,
     existing_objects,
     installed_extensions,
     ownership,
@@ -66,6 +67,7 @@ def changes(
     statements = [
         # First, while every object still exists.
         *privileges.revoke(wanted, applied, [*state["grants"], *state["partial"]]),
+        *common.close(state),
         *_drop_databases(wanted, state),
         *_roles(wanted, applied, state, new_passwords(state, passwords)),
         *_databases(wanted, applied, state),
@@ -187,7 +189,8 @@ def _databases(wanted: Objects, applied: Objects, state: ServerState) -> Iterato
         target, current = f"DATABASE {name_of(name)}", state["databases"].get(name)
         schemas = current["schemas"] if current else {}
         if current is None:
-            yield Statement(SHARED, f"CREATE {target} OWNER {name_of(database.owner)};")
+            template = " TEMPLATE template0" if common.owners_in_template(state) else ""
+            yield Statement(SHARED, f"CREATE {target} OWNER {name_of(database.owner)}{template};")
         elif current["open"] and (old := current["owner"]) != database.owner:
             # First: if this fails because a table is in use, the next deploy tries again.
             yield from ownership.give_database(name, old, database.owner)

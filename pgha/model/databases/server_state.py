@@ -53,6 +53,10 @@ class ServerState(TypedDict):
     + wal_level, libraries: as PostgreSQL has started with them; shared_preload_libraries
     + has_statements: the database postgres has pg_stat_statements, in a version that will do
     + available: the extensions whose packages are installed
+    + public_storage: the privileges with which everyone can store tables, temporary tables or large
+      objects in the database postgres, such as "CREATE ON SCHEMA public"
+    + residents: the roles whose database is postgres, as on some adopted servers. They own it, or
+      own a table in it, or have privileges on one
     + grants: privileges; `partial` has those that a role has on some tables of a schema only
     + filled: database, kind and schema for schemas that contain tables or sequences
     """
@@ -62,6 +66,8 @@ class ServerState(TypedDict):
     libraries: str
     has_statements: bool
     available: list[str]
+    public_storage: list[str]
+    residents: list[str]
     roles: dict[str, RoleState]
     databases: dict[str, DatabaseState]
     grants: list[Grant]

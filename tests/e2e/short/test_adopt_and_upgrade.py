@@ -12,6 +12,14 @@ from tests.e2e.support.moving import pgha, writing
 from tests.e2e.support.upgrading import WITHOUT_ATTVER
 from tests.testbed import system
 
+# For the role whose database is postgres, and for all others.
+PRIVILEGES = """
+SELECT has_database_privilege(role, 'template1', 'CONNECT'),
+    has_database_privilege(role, 'postgres', 'TEMP'),
+    has_function_privilege(role, 'lo_create(oid)', 'EXECUTE')
+FROM unnest('{shop,public}'::name[]) role
+"""
+
 
 @pytest.fixture(scope="module")
 def home(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
@@ -31,6 +39,7 @@ def test_an_adoption_keeps_all_writes(home: Path) -> None:
     hosts = system.system_of(bed.NAME)
     adopting.install({"node1": f"version={hosts.postgresql_version - 1}\n{STANDALONE}"})
     bed.sql("node1", adopting.DATA)
+    bed.sql("node1", "CREATE TABLE notes (); ALTER TABLE notes OWNER TO shop")
     replicas = f"{ADDRESS['node2']},{ADDRESS['node3']}"
     described = ("--from", ADDRESS["node1"], "--database", replicas, *adopting.OTHER_HOSTS)
     pgha("adopt", "shop", *described, folder=home)
@@ -44,6 +53,7 @@ def test_an_adoption_keeps_all_writes(home: Path) -> None:
         direct.wait_for_write()
     assert_nothing_is_lost("node1", direct)
     assert bed.sql("node2", "SHOW random_page_cost") == "1.5"
+    assert bed.sql("node1", PRIVILEGES).split() == ["f|t|t", "f|f|f"]
 
 
 def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
@@ -64,6 +74,7 @@ def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
     for node in bed.NODES:
         assert bed.sql(node, "SHOW server_version_num").startswith(str(version))
         assert_nothing_is_lost(node, pooled)
+        assert bed.sql(node, PRIVILEGES).split() == ["f|t|t", "f|f|f"]
     assert "role shop can log in" in pgha("drift", folder=folder, status=3)
     pgha("psql", "-c", "ALTER ROLE shop NOLOGIN", folder=folder)
     assert "matches its settings" in pgha("drift", folder=folder)

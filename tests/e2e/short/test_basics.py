@@ -3,7 +3,9 @@
 import subprocess
 import sys
 
+import psycopg
 import pytest
+import yaml
 
 from pgha.chaos import steps
 from pgha.chaos.catalogue import CUT_POWER
@@ -70,6 +72,18 @@ def test_a_run_with_limit_changes_only_its_hosts() -> None:
 def test_all_checks_pass() -> None:
     states.wait_for_first_checks()
     assert SHOP.run("pgha check").rstrip().endswith("checks passed, skipped: virtual_ip")
+
+
+@pytest.mark.parametrize("port", [bed.RW, bed.POOLED])
+def test_an_application_stores_nothing_in_postgres_or_template1(port: int) -> None:
+    login = f"host={bed.HOSTS['haproxy'].address} port={port} user=app connect_timeout=10"
+    password = yaml.safe_load((SHOP.path / "secrets.yml").read_text())["roles"]["app"]
+    with pytest.raises(psycopg.OperationalError, match="permission denied for database"):
+        psycopg.connect(login, dbname="template1", password=password)
+    with psycopg.connect(login, dbname="postgres", password=password, autocommit=True) as session:
+        for statement in (b"CREATE TABLE t ()", b"CREATE TEMP TABLE t ()", b"SELECT lo_create(0)"):
+            with pytest.raises(psycopg.errors.InsufficientPrivilege):
+                session.execute(statement)
 
 
 def test_a_failover_under_load_loses_no_write() -> None:
