@@ -109,9 +109,13 @@ def test_neither_a_repair_nor_a_renewal_waits() -> None:
     SHOP.wait_writing()
 
 
-def test_an_unreachable_bucket_only_warns() -> None:
+def test_an_unreachable_bucket_stops_no_repair() -> None:
+    bed.on("node1", "systemctl stop haproxy")
     with MINIO.away():
-        assert "protected: the bucket does not answer" in SHOP.run("pgha deploy -y")
+        output = SHOP.refused("pgha deploy -y")
+    assert "could not read repository main" in output
+    assert re.search("WARNING: .* protected: the bucket does not answer", output)
+    assert bed.on("node1", "systemctl is-active haproxy") == "active"
 
 
 def test_the_setting_accepts_the_risk() -> None:

@@ -1,6 +1,5 @@
+# The run ends with status 1, but continues: HAProxy may need a repair.
 host: pgbackrest
 facts:
   PgbackrestInfo: {stanza: true, errors: {1: "[13] Permission denied"}, unreadable: "[13] Permission denied", version: "", backups: []}
-refuses:
-- "pgBackRest on pgbackrest could not read repository main: [13] Permission denied"
-- Run `sudo -u postgres pgbackrest --stanza=pgha info` there.
+noop: skipped, since a repository could not be read
