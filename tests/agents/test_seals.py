@@ -168,8 +168,7 @@ ATTACKS = {
 @pytest.mark.parametrize("attack", ATTACKS)
 def test_the_last_state_is_kept_for_the_whole_retention(host, attack):
     list(host.live(20))
-    before, at = host.as_of(host.now), host.now
-    assert content(host.path).items() <= before.items()  # and some WAL that has expired
+    before, at = content(host.path), host.now
     host.now += 60
     host.intrude(ATTACKS[attack])
     for _ in range(14):
@@ -389,7 +388,7 @@ def test_a_file_that_a_full_disk_has_left_empty_is_no_reserve(host):
 
 def test_a_view_has_what_had_vanished_before_its_time(host):
     before = content(host.path)
-    host.intrude(f"rm -rf {WAL}")
+    host.intrude(f"rm -f {WAL}/*.history {WAL}/*/*[5-9A-F]-sum.zst")
     host.seal()
     assert host.as_of(host.now + HOUR) == before
 
@@ -440,3 +439,38 @@ def test_backups_from_before_the_first_pass_can_be_read_as_of_their_time(host):
     earlier = host.as_of(SUNDAY + HOUR)
     assert f"{BACKUPS}/backup.info" in earlier
     assert sum(name.endswith("manifest") for name in earlier) == 1
+
+
+def test_a_released_timeline_and_a_replaced_segment_are_in_no_later_view(host):
+    host.write(f"{WAL}/00000009.history", "stray")
+    segment = next((host.path / WAL).rglob(f"{host.archive()}*"))
+    host.seal()
+    host.intrude(f"rm -f {WAL}/00000009.history")
+    host.seal()
+    program.release([host.repository], host.vanished())
+    host.now += HOUR
+    segment.unlink()
+    host.write(str(segment.relative_to(host.path)).replace("sum", "other"), "archived again")
+    host.seal()
+    assert host.as_of(host.now + HOUR) == content(host.path)
+
+
+def test_a_name_that_was_a_file_and_a_folder_breaks_no_view(host):
+    before = content(host.path)
+    for name in (f"{WAL}/x", f"{WAL}/x/y/z"):
+        host.write(name, "")
+        host.seal()
+        host.intrude(f"rm -rf {WAL}/x")
+        host.seal()
+    assert before.items() <= host.as_of(host.now + HOUR).items()
+
+
+def test_without_leases_copies_take_no_lasting_space_and_survive_a_repair(host, monkeypatch):
+    monkeypatch.setattr(sealing, "_require_no_writer", lambda _: os.close(-1))
+    path = next((host.path / WAL).rglob(f"{host.archive()}*"))
+    host.seal()
+    repair.give_back(host.repository)
+    assert (host.seal(), host.vanished(), path.stat().st_nlink) == ([], [], 1)
+    host.now += HOUR
+    host.seal()
+    assert path.stat().st_nlink == 2

@@ -10,6 +10,7 @@ import os
 import re
 import shutil
 from enum import Enum, auto
+from functools import cache
 from pathlib import Path
 
 from . import store
@@ -18,7 +19,8 @@ from .store import PRESENT, REPLACED, VANISHED, VIEWS, Repository
 BEGUN = Path("begun")  # has a file for each full backup, with the time of its first file
 MANIFEST = "backup.manifest"
 SEGMENT = re.compile(r"[0-9A-F]{24}-")
-OTHER_WAL = re.compile(r"[0-9A-F]{8}\.history$|[0-9A-F]{24}\.([0-9A-F]{8}\.backup$|partial)")
+HISTORY = re.compile(r"[0-9A-F]{8}\.history")
+OTHER_WAL = re.compile(r"[0-9A-F]{24}\.([0-9A-F]{8}\.backup$|partial)")
 INFO = re.compile(r"(archive|backup)\.info(\.copy)?")
 # pgBackRest dates the end of a backup before it writes the manifest, and by another host's clock.
 MARGIN_SECONDS = 3600
@@ -39,7 +41,7 @@ class Expiry:
         self._oldest = now - repository.retention_seconds
         self._fulls = full_backups(PRESENT)
         self._begins = {full: min(_beginning(full), end) for full, end in self._fulls.items()}
-        self._last_segments: dict[Path, str] = {}
+        self._last_segment = cache(self._find_last_segment)
 
     def fate(self, seal: Path, has_successor: bool = False) -> Fate:
         finished, tree = seal.stat().st_mtime, _tree(seal)
@@ -48,15 +50,17 @@ class Expiry:
             return self._after(finished, [full for full in self._fulls if full.name != folder])
         if kind == "archive" and len(below) == 2 and SEGMENT.match(seal.name):
             return self._of_segment(seal, finished)
-        # However old, the info files and histories of timelines are needed by the newest backup.
-        if INFO.fullmatch(seal.name) and not has_successor:
-            # They leave with a former passphrase. They have the keys, so they are kept even then.
-            own = [end for full, end in self._fulls.items() if _tree(full) == tree]
-            others = [full for full in self._fulls if _tree(full) != tree]
-            fate = self._after(max(own, default=0), others)
-            return Fate.REPLACED if fate is Fate.RELEASED else fate
-        is_usual = INFO.fullmatch(seal.name) or OTHER_WAL.match(seal.name)
-        return Fate.REPLACED if is_usual else Fate.VANISHED
+        is_history = kind == "archive" and len(below) == 1 and HISTORY.fullmatch(seal.name)
+        if not (is_history or INFO.fullmatch(seal.name)):
+            return Fate.REPLACED if OTHER_WAL.match(seal.name) else Fate.VANISHED
+        # However old these are, the newest backup needs them. So they are never released at once.
+        if has_successor or (is_history and seal.name[:8] < self._last_segment(seal.parent)[:8]):
+            return Fate.REPLACED
+        # They also leave with the backups of a former passphrase.
+        own = [end for full, end in self._fulls.items() if _tree(full) == tree]
+        others = [full for full in self._fulls if _tree(full) != tree]
+        fate = self._after(max(own, default=0), others)
+        return Fate.REPLACED if fate is Fate.RELEASED else fate
 
     def _after(self, finished: float, fulls: list[Path]) -> Fate:
         """Return the fate of a file that any later one of these backups makes needless."""
@@ -71,20 +75,18 @@ class Expiry:
             return fate
         # pgBackRest expires by name. This includes WAL from just before the backup, and WAL that
         # was archived late. It is kept, since its name could be forged, but raises no alarm.
-        archive = seal.parents[1].relative_to(PRESENT)
-        if archive not in self._last_segments:
-            self._last_segments[archive] = self._last_segment(archive)
-        return Fate.REPLACED if seal.name <= self._last_segments[archive] else Fate.VANISHED
+        is_expected = seal.name <= self._last_segment(seal.parents[1])
+        return Fate.REPLACED if is_expected else Fate.VANISHED
 
-    def _last_segment(self, archive: Path) -> str:
+    def _find_last_segment(self, archive: Path) -> str:
         """Return the last segment from before the end of a backup that lets WAL expire.
 
         That is an old backup, or the first one of a new archive, as after a major upgrade.
         """
-        folders = (PRESENT, *store.batches(REPLACED))
-        paths = (path for folder in folders for path in (folder / archive).glob("*/*"))
+        folders = (batch / archive.relative_to(PRESENT) for batch in store.batches(REPLACED))
+        paths = (path for folder in (archive, *folders) for path in folder.glob("*/*"))
         times = {path.name: path.stat().st_mtime for path in paths if SEGMENT.match(path.name)}
-        ends, first = sorted(self._fulls.values()), min(times.values())
+        ends, first = sorted(self._fulls.values()), min(times.values(), default=0)
         old = [end for end in ends if end <= self._oldest + MARGIN_SECONDS]
         last = max([0, *old, *[end for end in ends if end >= first][:1]])
         return max((name for name, time in times.items() if time <= last), default="")

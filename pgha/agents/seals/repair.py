@@ -9,13 +9,15 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
-from . import store
+from . import quarantine, store
 from .sealing import MODE
-from .store import PRESENT, Repository, closing
+from .store import PRESENT, Problem, Repository, closing
 
 
 def give_back(repository: Repository) -> None:
     with store.entered(repository) as top:
+        if quarantine.has_begun(top):
+            raise Problem("it is in quarantine")
         for parent, folders, names, folder in os.fwalk(dir_fd=top):
             if os.path.samestat(os.fstat(folder), Path().stat()):  # the store
                 folders.clear()
@@ -29,10 +31,12 @@ def give_back(repository: Repository) -> None:
 
 def _repair(file: int, seal: Path, repository: Repository) -> None:
     status = os.fstat(file)
-    if seal.is_file() and os.path.samestat(status, seal.stat()):
+    # A seal can also be a copy. A file with another link could be a seal, or a file of the system.
+    is_alone = status.st_nlink == 1
+    if seal.is_file() and (is_alone or os.path.samestat(status, seal.stat())):
         os.fchown(file, 0, repository.gid)
         os.fchmod(file, MODE)
-    elif status.st_nlink == 1:  # another link could be a seal, or a file of the system
+    elif is_alone:
         _give(file, repository, stat.S_IRUSR | stat.S_IWUSR)
 
 

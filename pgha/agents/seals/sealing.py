@@ -23,7 +23,7 @@ from .store import FOLDER, PRESENT, REPLACED, VANISHED, Repository, closing
 
 MODE = 0o440
 MAX_DEPTH = 12  # a file in a tablespace has 9 levels
-BATCH_SECONDS = 10
+BATCH_SECONDS, SETTLE_SECONDS = 10, 600
 NAMES_PER_BLOCK = 32
 FULL_BACKUP = re.compile(r"/backup/[^/]+/([^/]+F)/")
 UNFINISHED = ".pgbackrest.tmp"
@@ -89,7 +89,8 @@ class Pass:
     ) -> None:  # fmt: skip
         is_folder = entry.is_dir(follow_symlinks=False)
         if seal and not (is_folder and seal.is_dir()):
-            if self._is_copy(entry.stat(follow_symlinks=False), seal.stat()):
+            if self._is_copy(status := entry.stat(follow_symlinks=False), seal.stat()):
+                self._share_if_settled(folder, PRESENT / path, status)
                 return
             for old in _seals_in(PRESENT / path):  # they make room for the new file at once
                 fate = self._expiry.fate(old, has_successor=True)
@@ -126,11 +127,17 @@ class Pass:
                     _link(file, seal)
                 except OSError:
                     self._copy(file, status, seal, finished)
+                    self._share_if_settled(folder, seal, status)
             elif not _has_returned(seal, status):
                 # It is sealed under another name, which must keep its time. So both get a copy.
                 self._copy(file, status, seal, finished)
-                os.link(seal, name + UNFINISHED, dst_dir_fd=folder)
-                os.rename(name + UNFINISHED, name, src_dir_fd=folder, dst_dir_fd=folder)
+                _share(folder, seal)
+
+    def _share_if_settled(self, folder: int, seal: Path, file: os.stat_result) -> None:
+        """Let a copy take no space of its own. That would cut off a writer, such as `cp`."""
+        is_settled = file.st_mtime < self._clock() - SETTLE_SECONDS
+        if is_settled and not expiry.INFO.fullmatch(seal.name):  # pgBackRest may just replace these
+            _share(folder, seal)
 
     def _take_back(self, seals: list[os.DirEntry[str]]) -> None:
         """Undo an administrator's `chown -R`. One file stands for its folder, to keep this fast."""
@@ -200,6 +207,12 @@ def _list_seals(folder: Path) -> Listing:
 
 def _seals_in(path: Path) -> list[Path]:
     return [path / name for name in store.files(path)] if path.is_dir() else [path]
+
+
+def _share(folder: int, seal: Path) -> None:
+    """Replace a file of the repository by a link to its seal."""
+    os.link(seal, seal.name + UNFINISHED, dst_dir_fd=folder)
+    os.rename(seal.name + UNFINISHED, seal.name, src_dir_fd=folder, dst_dir_fd=folder)
 
 
 def _has_returned(seal: Path, file: os.stat_result) -> bool:

@@ -9,6 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from . import store
+from .expiry import SEGMENT
 from .store import PRESENT, REPLACED, VANISHED, VIEWS, Problem
 
 # Belongs to pgha-reader. A host of a clone requests a view with an empty file there.
@@ -29,9 +30,12 @@ def build(at: int) -> Path:
         shutil.rmtree(staged, ignore_errors=True)
         staged.mkdir(parents=True)
         for below, versions in _versions(at).items():
-            (staged / below).mkdir(parents=True, exist_ok=True)
-            for name, (_, seal) in versions.items():
-                os.link(seal, f"{staged}/{below}/{name}")
+            # A name may have been both a file and a folder, but only after a break-in.
+            with suppress(FileExistsError, NotADirectoryError):
+                (staged / below).mkdir(parents=True, exist_ok=True)
+            for _, seal in versions.values():
+                with suppress(FileExistsError, NotADirectoryError):
+                    os.link(seal, f"{staged}/{below}/{seal.rpartition('/')[2]}")
         staged.rename(view)
     view.touch()
     return view
@@ -57,13 +61,16 @@ def _versions(at: int) -> dict[Path, dict[str, tuple[float, str]]]:
 
     This includes what had vanished by then. Without it, a restore would silently end too early.
     """
+    later = (batch for batch in store.batches(REPLACED) if store.time_of(batch) > at)
     folders: dict[Path, dict[str, tuple[float, str]]] = {}
-    for top in (*store.batches(VANISHED, REPLACED), PRESENT):
+    for top in (*later, *store.batches(VANISHED), PRESENT):
         for parent, _, names in os.walk(top):
             below = Path(parent).relative_to(top)
             for name in names:
                 seal = f"{parent}/{name}"  # with a million files, Path would take a minute
                 if (finished := os.lstat(seal).st_mtime) <= at:
                     versions = folders.setdefault(below, {})
-                    versions[name] = max(versions.get(name, (0, "")), (finished, seal))
+                    # A segment that was archived again can have another checksum in its name.
+                    key = segment[0] if (segment := SEGMENT.match(name)) else name
+                    versions[key] = max(versions.get(key, (0, "")), (finished, seal))
     return folders

@@ -27,7 +27,9 @@ def completed(folder: str, stanza: str, send: Send) -> set[str] | None:
         labels.update(re.findall(rf"/({LABEL})\.manifest", page))
         if not page.first("<IsTruncated>(true)"):
             return labels
-        after = page.first("<NextKeyMarker>([^<]*)")
+        previous, after = after, page.first("<NextKeyMarker>([^<]*)")
+        if after <= previous:
+            return None
 
 
 def not_expired(labels: Collection[str], retention_days: int, now: datetime) -> set[str]:
