@@ -154,6 +154,12 @@ def test_a_ca_verifies_the_certificate_and_its_name(source, primary):
         assert offered(Move(primary, state_of(source, "md5", more)).log_in)
 
 
+def test_a_ca_is_not_ignored_beside_sslmode_require(source, primary):
+    for more in ("sslrootcert=/missing.crt", f"sslrootcert={source.data}/server.crt&host=another"):
+        with pytest.raises(SessionError, match="certificate"):
+            Move(primary, state_of(source, "md5", f"sslmode=require&{more}")).log_in()
+
+
 def test_other_errors_and_an_own_sslmode_suggest_no_weaker_address(source, primary):
     for more in ("password=wrong", f"sslmode=verify-full&sslrootcert={source.data}/client.crt"):
         with pytest.raises(SessionError):

@@ -34,7 +34,7 @@ DEFAULTS = {
 # The errors of libpq if a server does not meet what `secured` adds.
 NO_TLS = "server does not support SSL"
 NOT_AUTHENTICATED = re.compile(
-    f"{NO_TLS}|channel binding|could not find digest|certificate (for|verify failed)"
+    f"{NO_TLS}|channel binding|could not find digest|certificate (file|for|verify failed)"
 )
 
 
@@ -82,10 +82,11 @@ def secured(values: Mapping[str, str]) -> dict[str, str]:
 
     Keywords override the variables and service files of a host, so these cannot weaken it.
     """
+    # With `require`, libpq would verify no name, and nothing at all if the file is missing.
+    if "sslrootcert" in values and values.get("sslmode", "require") == "require":
+        return {**values, "sslmode": "verify-full"}
     if "sslmode" in values:
         return {**values}
-    if "sslrootcert" in values:
-        return {**values, "sslmode": "verify-full"}
     # Without a CA, channel binding shows that the other end knows the verifier of the password.
     return {"channel_binding": "require", **values, "sslmode": "require"}
 
