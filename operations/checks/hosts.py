@@ -165,19 +165,22 @@ def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
     for name, each in found.items():
         for update in each.updates or ():
             hosts[f"{update.package} {update.new}"].append(name)
+    warnings = {}  # with their hints
     if hosts:
         pending = "; ".join(f"{update} on {', '.join(names)}" for update, names in hosts.items())
-        return CheckResult("warning", f"pending updates: {pending}", f"Run {command('upgrade')}.")
+        warnings[f"pending updates: {pending}"] = f"Run {command('upgrade')}."
     if newer := dict.fromkeys(sentence for each in found.values() for sentence in each.untested):
-        return CheckResult("warning", "; ".join(newer), UNTESTED_HINT)
+        warnings["; ".join(newer)] = UNTESTED_HINT
     if not all(each.can_read_old_versions for each in found.values()):
-        return CheckResult("warning", Feature.MANY_VERSIONS.limit, NEWER_HINT)
+        warnings[Feature.MANY_VERSIONS.limit] = NEWER_HINT
+    if warnings:
+        return CheckResult("warning", "; ".join(warnings), " ".join(warnings.values()))
     if unread := [name for name, each in found.items() if each.updates is None]:
         hint = f"Run {command('upgrade', preview='yes')}, which downloads the package lists."
         return CheckResult("warning", f"could not list the updates of {', '.join(unread)}", hint)
     notes = dict.fromkeys(_etcd_note(each.etcd) for each in found.values() if each.etcd)
     notes |= dict.fromkeys(_pooler_note(e.pgbouncer) for e in found.values() if e.pgbouncer)
-    return CheckResult("ok", "; ".join(["no security update is pending", *filter(None, notes)]))
+    return CheckResult("ok", "; ".join(["no update is pending", *filter(None, notes)]))
 
 
 def _pooler_note(version: str) -> str:

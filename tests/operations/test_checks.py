@@ -209,9 +209,7 @@ def test_a_vulnerability_behind_the_firewall_is_no_warning(cluster: Cluster) -> 
     old, new = hosts.Versions("3.5.16-4", []), hosts.Versions("3.6.14-1", [])
     found = hosts.versions(cluster, {"node1": old, "node2": old, "node3": new})
     expect(found, "ok", "etcd 3.5.16-4 (the firewall keeps clients away from CVE-2026-33343")
-    assert hosts.versions(cluster, {"node3": new}) == CheckResult(
-        "ok", "no security update is pending"
-    )
+    assert hosts.versions(cluster, {"node3": new}) == CheckResult("ok", "no update is pending")
 
 
 def test_a_pgbouncer_without_the_fixes_of_1_26_2_is_named(cluster: Cluster) -> None:
@@ -221,7 +219,7 @@ def test_a_pgbouncer_without_the_fixes_of_1_26_2_is_named(cluster: Cluster) -> N
 
     for version in ("1.24.1-1+deb13u3", "1.26.1-1"):
         expect(result(version), "ok", f"PgBouncer {version}", "CVE-2026-145683")
-    assert result("1.26.2-1.pgdg13+1") == CheckResult("ok", "no security update is pending")
+    assert result("1.26.2-1.pgdg13+1") == CheckResult("ok", "no update is pending")
 
 
 def versions_of(host: str, facts: object, **case: object) -> dict[str, hosts.Versions]:

@@ -76,7 +76,7 @@ def test_pooled_clients_see_no_error() -> None:
     assert clients.pooled_errors == read_errors == []
     assert bed.TARGET.timeline() == timeline + 1, "there is one switchover"
     assert started("node1", "pgbouncer") == pooler
-    assert "no security update is pending" in output
+    assert "no update is pending" in output
     assert "uses replaced files" in output
 
 
