@@ -41,6 +41,13 @@ SELECT json_build_object(
         ) AS object (kind, name, acl), aclexplode(acl)
         WHERE grantee = 0 AND privilege_type IN ('CREATE', 'TEMPORARY', 'EXECUTE')
         GROUP BY kind, privilege_type ORDER BY kind, privilege_type),
+    'template_locale', (
+        SELECT format('ENCODING %L LC_COLLATE %L LC_CTYPE %L LOCALE_PROVIDER ',
+                      pg_encoding_to_char(encoding), datcollate, datctype) || CASE datlocprovider
+            WHEN 'c' THEN 'libc'
+            WHEN 'i' THEN format('icu ICU_LOCALE %L', coalesce(j->>'datlocale', j->>'daticulocale'))
+            ELSE format('builtin BUILTIN_LOCALE %L', j->>'datlocale') END
+        FROM pg_database d, to_jsonb(d) j WHERE datname = 'template1'),
     'residents', ARRAY(
         SELECT rolname FROM pg_roles, pg_database d
         WHERE datname = 'postgres' AND NOT rolsuper AND pg_roles.oid IN (

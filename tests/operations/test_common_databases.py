@@ -125,3 +125,14 @@ def test_a_new_database_gets_only_what_a_superuser_has_put_into_template1(server
     deploy(server, second={"owner": "shop"})
     assert server.sql(objects, database="second") == "0"
     assert server.sql(objects, database="template1") == "2"
+
+
+def test_a_copy_of_template0_has_the_encoding_of_template1(server: Server) -> None:
+    server.sql(
+        "ALTER DATABASE template1 IS_TEMPLATE false; DROP DATABASE template1;"
+        " CREATE DATABASE template1 TEMPLATE template0 IS_TEMPLATE true"
+        " ENCODING 'LATIN2' LOCALE 'C'"
+    )
+    server.sql("SET ROLE app; SELECT lo_create(2)", database="template1")
+    deploy(server, second={"owner": "shop"})
+    assert server.sql("SHOW server_encoding", database="second") == "LATIN2"

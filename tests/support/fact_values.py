@@ -285,7 +285,7 @@ def temporary_instance(short: Mapping[str, Any], _: Query) -> Start:
 def server_objects(short: str, _: Query) -> ServerState:
     state = ServerState(
         in_recovery=short == "replica", wal_level="replica", libraries="", available=[],
-        has_statements=True, public_storage=[], residents=[],
+        has_statements=True, public_storage=[], residents=[], template_locale="",
         roles={}, databases={}, grants=[], partial=[], filled=[],
     )  # fmt: skip
     if short == "ready":

@@ -70,6 +70,7 @@ def server(
         available=[],
         public_storage=[],
         residents=[],
+        template_locale="",
     )
 
 

@@ -189,7 +189,7 @@ def _databases(wanted: Objects, applied: Objects, state: ServerState) -> Iterato
         target, current = f"DATABASE {name_of(name)}", state["databases"].get(name)
         schemas = current["schemas"] if current else {}
         if current is None:
-            template = " TEMPLATE template0" if common.owners_in_template(state) else ""
+            template = common.template_options(state)
             yield Statement(SHARED, f"CREATE {target} OWNER {name_of(database.owner)}{template};")
         elif current["open"] and (old := current["owner"]) != database.owner:
             # First: if this fails because a table is in use, the next deploy tries again.

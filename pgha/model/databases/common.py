@@ -32,3 +32,8 @@ def owners_in_template(state: ServerState) -> list[str]:
         for name, role in state["roles"].items()
         if TEMPLATE in role["owner_in"] and not role["superuser"]
     )
+
+
+def template_options(state: ServerState) -> str:
+    """Return what CREATE DATABASE needs in order to copy no object of an application."""
+    return f" TEMPLATE template0 {state['template_locale']}" if owners_in_template(state) else ""

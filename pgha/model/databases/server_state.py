@@ -57,6 +57,7 @@ class ServerState(TypedDict):
       objects in the database postgres, such as "CREATE ON SCHEMA public"
     + residents: the roles whose database is postgres, as on some adopted servers. They own it, or
       own a table in it, or have privileges on one
+    + template_locale: the options of CREATE DATABASE for the encoding and the locale of template1
     + grants: privileges; `partial` has those that a role has on some tables of a schema only
     + filled: database, kind and schema for schemas that contain tables or sequences
     """
@@ -68,6 +69,7 @@ class ServerState(TypedDict):
     available: list[str]
     public_storage: list[str]
     residents: list[str]
+    template_locale: str
     roles: dict[str, RoleState]
     databases: dict[str, DatabaseState]
     grants: list[Grant]
