@@ -298,6 +298,8 @@ def test_files_that_are_moved_away_and_back_keep_their_seals(host):
     before = size(host.path)
     host.intrude("mv backup away")
     host.seal()
+    with store.entered(host.repository):
+        status.mark_seen()
     host.intrude("mv away backup")
     assert (host.seal(), host.vanished(), size(host.path)) == ([], [], before)
 

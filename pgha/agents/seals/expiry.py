@@ -112,7 +112,7 @@ def remove_expired(repository: Repository, now: float) -> None:
     """Remove what has been kept for long enough. The free space on the disk does not matter."""
     oldest = now - repository.retention_seconds
     for batch in store.batches(VANISHED):
-        if store.time_of(batch) < oldest:
+        if store.time_of(batch) < oldest or not any(store.files(batch)):  # or all have returned
             shutil.rmtree(batch)
     # To read a backup as of some time, a view needs the backup.info of that time.
     oldest = min(oldest, oldest_backup() or oldest)
