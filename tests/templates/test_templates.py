@@ -210,7 +210,12 @@ def test_certificates_are_always_verified() -> None:
     everything = [*(text for *_, text in texts()), *(path.read_text() for path in sources())]
     lines = (line.strip() for text in everything for line in text.splitlines())
     through_ssh = '"DATABASE_URL": f"postgresql://{login}?sslmode=disable",'  # of `pgha try`
-    assert [line for line in lines if re.search(unverified, line)] == [through_ssh]
+    # A refused import prints these addresses. Only the user can choose one.
+    offered = [
+        """choices = [f"In clear text, to any server: {shown(plain, sslmode='disable')}"]""",
+        """f"Encrypted, but to any server: {shown(plain, sslmode='require')}",""",
+    ]
+    assert sorted(filter(re.compile(unverified).search, lines)) == sorted([through_ssh, *offered])
 
 
 @by_platform

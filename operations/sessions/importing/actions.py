@@ -148,7 +148,7 @@ def _take(primary: Primary, database: str | None) -> Move:
 
 
 def _open(primary: Primary, database: str | None, application: str = "") -> Move:
-    """Return an import. Refuse one of 0.6.0 whose source is insecure."""
+    """Return an import. Refuse one of 0.6.0 whose source cannot be authenticated."""
     move = Move(primary, _find(primary, database), application)
     # Otherwise, --finish and --cancel would take that source for deleted, and leave its slot.
     if move.lacked_sslmode:

@@ -164,7 +164,7 @@ class Move:
         )
 
     def log_in(self) -> None:
-        """Connect to the source. Raises SessionError, or the refusal of an insecure source."""
+        """Connect to the source. Raises SessionError, or the refusal of an unverified source."""
         try:
             self.source.session.run("SELECT")
         except SessionError as error:
