@@ -134,7 +134,7 @@ class Pass:
                 _share(folder, seal)
 
     def _share_if_settled(self, folder: int, seal: Path, file: os.stat_result) -> None:
-        """Let a copy take no space of its own. That would cut off a writer, such as `cp`."""
+        """Link the repository to a copied seal, unless a writer such as `cp` may be active."""
         is_settled = file.st_mtime < self._clock() - SETTLE_SECONDS
         if is_settled and not expiry.INFO.fullmatch(seal.name):  # pgBackRest may just replace these
             _share(folder, seal)
