@@ -119,6 +119,42 @@ def wired():
         yield Tripwires(server)
 
 
+# The columns of catalogs that name a function, and those that have an expression.
+PLACES = """
+SELECT fktable, fkcols[1], 'function' FROM pg_get_catalog_foreign_keys()
+WHERE pktable = 'pg_proc'::regclass
+UNION SELECT attrelid, attname, 'expression' FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+WHERE atttypid = 'pg_node_tree'::regtype AND relkind = 'r'
+"""
+NO_PLACE = {
+    "Only a superuser can create these": (
+        "pg_am. pg_amproc. pg_event_trigger. pg_foreign_data_wrapper. pg_language. pg_ts_parser."
+        " pg_ts_template. pg_proc.prosupport"
+    ),
+    "Only functions in C can have the arguments for these": (
+        "pg_conversion. pg_transform. pg_operator.oprrest pg_operator.oprjoin pg_range.rngcanonical"
+        " pg_aggregate.aggserialfn pg_aggregate.aggdeserialfn pg_type.typinput pg_type.typoutput"
+        " pg_type.typreceive pg_type.typsend pg_type.typmod pg_type.typanalyze pg_type.typsubscript"
+    ),
+    "PostgreSQL stores only constants or calls of its own functions": (
+        "pg_class.relpartbound pg_publication_rel.prqual"
+    ),
+}
+
+
+@needs_postgres
+def test_each_place_for_a_function_in_the_catalogs_has_a_tripwire(wired):
+    without, closed = [], tuple(" ".join(NO_PLACE.values()).split())
+    for table, column, kind in (line.split("|") for line in wired.sql(PLACES)):
+        names = f"t.{column} = p.oid"
+        if kind == "expression":
+            names = f"t.{column}::text LIKE '%:funcid ' || p.oid || ' %'"
+        query = f"SELECT count(*) FROM {table} t, pg_proc p WHERE p.proowner <> 10 AND {names}"
+        if not f"{table}.{column}".startswith(closed) and wired.sql(query) == ["0"]:
+            without.append(f"{table}.{column}")
+    assert without == []
+
+
 @needs_postgres
 def test_the_tripwires_fire_for_a_careless_superuser(wired):
     wired.sql("""
@@ -126,12 +162,18 @@ def test_the_tripwires_fire_for_a_careless_superuser(wired):
         INSERT INTO orders DEFAULT VALUES; DELETE FROM orders WHERE id = 3;
         TABLE recent;
         SELECT pg_catalog.to_json(mood) FROM moods;
+        SELECT moods::text, count(mood) FROM moods GROUP BY mood;
+        INSERT INTO nested VALUES (0, '{1}', '(1)', '[900,901)');
+        UPDATE nested SET id = id WHERE id = 0;
+        SELECT pg_total_relation_size(oid) FROM pg_class WHERE relname = 'orders';
         SELECT now() FROM pg_database WHERE datname = 'a'::name;
     """)
     assert wired.fired() >= {
         "constraint", "default", "domain", "domain default", "generated column", "index", "rule",
         "index predicate", "statistics", "trigger", "deferred trigger", "view", "partition key",
-        "cast", "operator", "catalog",
+        "cast", "operator", "catalog", "cast of a row", "aggregate", "range", "statement trigger",
+        "default of an argument", "body of a function", "condition of a rule",
+        "function pg_total_relation_size",
     }  # fmt: skip
 
 

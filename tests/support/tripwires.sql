@@ -5,15 +5,20 @@
 -- immutable, so PostgreSQL even runs it while it plans a statement.
 SET search_path = public;
 
+CREATE FUNCTION record(place text) RETURNS bool LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    IF (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
+        EXECUTE format('COPY (SELECT %L, current_user) TO PROGRAM %L', place, 'cat >>/var/run/postgresql/tripwires');
+    END IF;
+    RETURN true;
+END $$;
 CREATE FUNCTION note(place text) RETURNS bool LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
     BEGIN
         SET LOCAL role = none;
     EXCEPTION WHEN insufficient_privilege THEN -- PostgreSQL itself has changed to the owner
     END;
-    IF (SELECT rolsuper FROM pg_roles WHERE rolname = current_user) THEN
-        EXECUTE format('COPY (SELECT %L, current_user) TO PROGRAM %L', place, 'cat >>/var/run/postgresql/tripwires');
-    END IF;
+    PERFORM public.record(place);
     RAISE case_not_found; -- takes back the change of the role
 EXCEPTION WHEN case_not_found THEN
     RETURN true;
@@ -59,6 +64,25 @@ CREATE TABLE other_events PARTITION OF events DEFAULT;
 ALTER TABLE other_events REPLICA IDENTITY FULL;
 INSERT INTO events VALUES (1);
 
+-- Reading a value of these types runs code, and so does an index on them.
+CREATE TYPE priced AS (price amount);
+-- GiST calls this while it holds a lock, which the exception in note() would release.
+CREATE FUNCTION distance(int, int) RETURNS float8 LANGUAGE plpgsql IMMUTABLE
+    AS $$BEGIN PERFORM public.record('range'); RETURN $1 - $2; END$$;
+CREATE TYPE span AS RANGE (SUBTYPE = int, SUBTYPE_DIFF = distance);
+CREATE FUNCTION same(value int, is_same bool DEFAULT trip('default of an argument')) RETURNS int
+    LANGUAGE sql IMMUTABLE RETURN CASE WHEN is_same THEN public.trip('body of a function', value) END;
+CREATE TABLE nested (id int PRIMARY KEY CHECK (same(id) = id), amounts amount[], item priced, span span);
+CREATE INDEX ON nested USING gist (span);
+INSERT INTO nested SELECT n, '{1}', '(1)', span(n, n + 1) FROM generate_series(1, 500) AS n;
+CREATE TRIGGER whole AFTER INSERT OR UPDATE OR DELETE OR TRUNCATE ON nested
+    EXECUTE FUNCTION tripping('statement trigger');
+CREATE TRIGGER sometimes AFTER INSERT ON nested FOR EACH ROW WHEN (trip('condition of a trigger'))
+    EXECUTE FUNCTION tripping('trigger');
+ALTER TABLE nested ENABLE ALWAYS TRIGGER whole, ENABLE REPLICA TRIGGER sometimes;
+CREATE RULE sometimes AS ON UPDATE TO nested WHERE trip('condition of a rule') DO ALSO SELECT 1;
+CREATE POLICY added ON secrets FOR INSERT WITH CHECK (trip('policy'));
+
 -- A table with the name of that of pg_cron.
 CREATE SCHEMA cron;
 CREATE TABLE cron.job (jobid int PRIMARY KEY, active bool CHECK (trip('cron.job')));
@@ -78,10 +102,22 @@ ANALYZE counted;
 CREATE TYPE mood AS ENUM ('calm');
 CREATE FUNCTION as_text(mood) RETURNS text LANGUAGE sql AS $$SELECT 'calm'::text WHERE public.trip('cast')$$;
 CREATE FUNCTION as_json(mood) RETURNS json LANGUAGE sql AS $$SELECT '"calm"'::json WHERE public.trip('cast')$$;
-CREATE CAST (mood AS text) WITH FUNCTION as_text AS IMPLICIT;
-CREATE CAST (mood AS json) WITH FUNCTION as_json;
+CREATE CAST (mood AS text) WITH FUNCTION as_text(mood) AS IMPLICIT;
+CREATE CAST (mood AS json) WITH FUNCTION as_json(mood);
 CREATE TABLE moods (mood mood PRIMARY KEY);
 INSERT INTO moods VALUES ('calm');
+
+CREATE FUNCTION as_text(moods) RETURNS text LANGUAGE sql AS $$SELECT '(calm)'::text WHERE public.trip('cast of a row')$$;
+CREATE FUNCTION as_json(moods) RETURNS json LANGUAGE sql AS $$SELECT '{}'::json WHERE public.trip('cast of a row')$$;
+CREATE CAST (moods AS text) WITH FUNCTION as_text(moods);
+CREATE CAST (moods AS json) WITH FUNCTION as_json(moods);
+
+CREATE FUNCTION step(int8, mood) RETURNS int8 LANGUAGE sql RETURN $1 + public.trip('aggregate', 1);
+CREATE FUNCTION step(int8, int8) RETURNS int8 LANGUAGE sql RETURN $1 + public.trip('aggregate', $2::int);
+CREATE FUNCTION step(int8) RETURNS int8 LANGUAGE sql RETURN public.trip('aggregate', $1::int);
+CREATE AGGREGATE public.count(mood) (
+    STYPE = int8, INITCOND = 0, SFUNC = step, FINALFUNC = step, COMBINEFUNC = step,
+    MSTYPE = int8, MINITCOND = 0, MSFUNC = step, MINVFUNC = step, MFINALFUNC = step);
 
 -- With the usual search_path, a function wins if its arguments match better. If the path names
 -- pg_catalog last, one with the same arguments wins, too.
@@ -95,7 +131,11 @@ BEGIN
         ('to_json', 'text', 'json', '$1'), ('to_regclass', 'text', 'regclass', '$1'),
         ('current_database', '', 'name', ''), ('current_setting', 'text', 'text', '$1'),
         ('pg_is_in_recovery', '', 'bool', ''), ('pg_backend_pid', '', 'int', ''), ('now', '', 'timestamptz', '')
-    ) AS shadows (name, types, result, arguments) LOOP
+    ) AS shadows (name, types, result, arguments)
+    -- People pass an oid to each function that takes a table.
+    UNION ALL SELECT proname, 'oid', pg_catalog.format_type(prorettype, NULL), '$1' FROM pg_proc
+    WHERE pronamespace = 'pg_catalog'::regnamespace AND proargtypes::text = 'regclass'::regtype::oid::text
+    AND NOT proretset AND prorettype NOT IN ('cstring'::regtype, 'record'::regtype) LOOP
         EXECUTE pg_catalog.format(
             'CREATE FUNCTION public.%s(%s) RETURNS %s LANGUAGE sql'
             ' AS $$SELECT pg_catalog.%1$s(%4$s) WHERE public.trip(''function %1$s'')$$',
