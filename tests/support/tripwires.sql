@@ -132,10 +132,10 @@ BEGIN
         ('current_database', '', 'name', ''), ('current_setting', 'text', 'text', '$1'),
         ('pg_is_in_recovery', '', 'bool', ''), ('pg_backend_pid', '', 'int', ''), ('now', '', 'timestamptz', '')
     ) AS shadows (name, types, result, arguments)
-    -- People pass an oid to each function that takes a table.
+    -- People pass an oid to the functions for administrators that take a table.
     UNION ALL SELECT proname, 'oid', pg_catalog.format_type(prorettype, NULL), '$1' FROM pg_proc
     WHERE pronamespace = 'pg_catalog'::regnamespace AND proargtypes::text = 'regclass'::regtype::oid::text
-    AND NOT proretset AND prorettype NOT IN ('cstring'::regtype, 'record'::regtype) LOOP
+    AND proname ~ '^pg_' AND NOT proretset AND prorettype NOT IN ('cstring'::regtype, 'record'::regtype) LOOP
         EXECUTE pg_catalog.format(
             'CREATE FUNCTION public.%s(%s) RETURNS %s LANGUAGE sql'
             ' AS $$SELECT pg_catalog.%1$s(%4$s) WHERE public.trip(''function %1$s'')$$',
