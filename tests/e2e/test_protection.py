@@ -44,10 +44,7 @@ def test_the_repair_of_permissions_unseals_nothing() -> None:
     before = bed.on(HOST, owners)
     bed.on(HOST, f"chown root:root {REPOSITORY}/backup/pgha/backup.history")
     (repair,) = re.findall("sudo chown .*", described()["backup"])
-    hide = f"runuser -u postgres -- mv {REPOSITORY}/sealed {REPOSITORY}/hidden"
-    bed.on(HOST, f"systemctl stop pgha-seals.timer && pgha-seals run && {hide}")
     bed.on(HOST, repair, user="deploy")
-    bed.on(HOST, "pgha-seals run; systemctl start pgha-seals.timer")
     assert bed.on(HOST, owners) == before
     assert "root 440" in before
 
