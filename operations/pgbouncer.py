@@ -48,7 +48,10 @@ VERIFIER = (
 # The function runs as the superuser. PostgreSQL searches the caller's temporary schema first unless
 # the path names it, so the role pgbouncer could replace a catalog or a type with its own code.
 SEARCH_PATH = "pg_catalog, pg_temp"
+# One transaction: a former owner of the function could otherwise replace its body again, just
+# before postgres becomes the owner.
 ACCESS = (
+    "BEGIN;",
     "DO 'BEGIN CREATE ROLE pgbouncer; EXCEPTION WHEN duplicate_object THEN END';",
     f"ALTER ROLE pgbouncer {SERVICE};",
     "CREATE SCHEMA IF NOT EXISTS pgbouncer;",
@@ -64,6 +67,7 @@ ACCESS = (
     " AND grantee NOT IN (proowner, 'pgbouncer'::regrole) \\gexec",
     "GRANT USAGE ON SCHEMA pgbouncer TO pgbouncer;",
     "GRANT EXECUTE ON FUNCTION pgbouncer.verifier(text) TO pgbouncer;",
+    "COMMIT;",
 )
 
 

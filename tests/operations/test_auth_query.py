@@ -70,6 +70,15 @@ def test_a_membership_does_not_hide_a_revoked_privilege(server, other):
     assert not is_granted(access(server))
 
 
+def test_a_former_owner_cannot_replace_the_body_during_a_repair(server):
+    server.sql(f"{GRANT} ALTER FUNCTION pgbouncer.verifier OWNER TO app")
+    change = "SET lock_timeout = 100; ALTER FUNCTION pgbouncer.verifier RESET search_path"
+    psql = f"{server.bin}/psql -X -U app -d postgres -c '{change}'"
+    server.sql("GRANT USAGE ON SCHEMA pgbouncer TO app")
+    server.sql(GRANT.replace("\nALTER FUNCTION", f"\n\\! {psql}\nALTER FUNCTION"))
+    assert is_granted(access(server))
+
+
 def test_a_changed_search_path_is_noticed(server):
     server.sql(f"{GRANT} ALTER FUNCTION pgbouncer.verifier SET search_path = pg_catalog")
     assert not is_granted(access(server))
