@@ -7,6 +7,7 @@ from pyinfra import host
 from pyinfra import state as pyinfra_state
 
 from pgha.facts.databases import ImportRoles, ServerObjects, StatementError
+from pgha.facts.owners_code import CodeInExtension
 from pgha.model import databases
 from pgha.model.cluster import Node
 from pgha.model.databases import (
@@ -27,17 +28,16 @@ from pgha.model.sql import IMPORT_PREFIX, SHARED, Statement
 from pgha.model.systems import extensions
 from pgha.model.tasks import option
 from pgha.model.text import printable, some
-from pgha.operations import Commands, operation, pools, postgresql, record, run
+from pgha.operations import Commands, guards, operation, pools, postgresql, record, run
 from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import per_run
-from pgha.operations.util.screen import say
+from pgha.operations.util.screen import say, tell
 
 # PostgreSQL cannot copy a template that has a session, and PgBouncer keeps one after its client has
 # left. template0 has none, but lacks what the administrator has added to template1.
 FREE_TEMPLATE = (
     "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = 'template1';"
 )
-SCRIPTS = ("CREATE EXTENSION", "ALTER EXTENSION")
 MOST_NAMES = 20
 
 changed_slots = per_run(dict[str, bool])
@@ -75,19 +75,47 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
         changes += [slots.note(name, present(d.slots)) for name, d in declared if present(d.slots)]
     for note in _notes(node, wanted, state):
         say(printable(note))
+    changes = [
+        change
+        for change in changes
+        if not (change.extension and change.database in state["databases"])
+        or may_run_scripts(node, change.database, change.extension)
+    ]
     differing = databases.slot_differences(wanted, state)
     if not changes:
         host.noop("roles and databases are up to date")
         return
     for change in changes:
         say(change.text)
-    if any(c.sql.startswith(SCRIPTS) and c.database in state["databases"] for c in changes):
-        say(session.warning("the script of an extension"))
     yield postgresql.sql(node, _script(changes))
     pools.log_in(node, databases.new_passwords(state, passwords))
     pools.changes().add("roles and databases")
     changed_slots().update(dict.fromkeys(differing.new, True))
     changed_slots().update(dict.fromkeys(differing.dropped, False))
+
+
+def may_run_scripts(node: Node, database: str, extension: str) -> bool:
+    """Return whether to create or update an extension. A refusal does not end the run.
+
+    Otherwise, a database's owner could prevent all repairs with one function.
+    """
+    code = read(CodeInExtension, fresh=True, **node.server, database=database, extension=extension)
+    subject = f"the extension {extension} in {printable(database)}"
+    if code is None:
+        tell(f"Warning: skipped {subject}: could not read the functions there. Deploy again.")
+        return False
+    try:
+        if code:
+            guards.refuse(
+                f"cannot create or update {subject}: its script could run code of other roles as"
+                " the superuser",
+                "Rename this code or move it to another schema, and deploy.",
+                [printable(each) for each in code],
+            )
+    except ClusterError as refusal:
+        tell(f"Warning: {refusal}")
+        return False
+    return True
 
 
 def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
@@ -264,7 +292,7 @@ def _script(changes: list[Statement]) -> list[str]:
     """Return the statements, and connect to the database of each."""
     lines: list[str] = []
     current = SHARED
-    for database, sql, _ in changes:
+    for database, sql, *_ in changes:
         connect = f"\\connect -reuse-previous=on {session.dbname(database)}"
         if sql.startswith("ALTER EXTENSION"):
             # TimescaleDB requires that this is the first statement of a session.

@@ -78,14 +78,15 @@ SELECT json_build_object(
 class CostlyStatements(EachDatabase[tuple[float, str, str, str, str]]):
     """Return the statements that took the most time: that time, ID, database, role and text.
 
-    Each database with the extension pg_stat_statements lists those of all databases.
+    Each database with the extension pg_stat_statements lists those of all databases. Those of
+    superusers are left out: their plans could run code of a table's owner.
     """
 
     query = r"""
 SELECT format($$
     SELECT json_build_array(total_exec_time, queryid::text, datname, rolname, query)
     FROM %s.pg_stat_statements JOIN pg_database d ON d.oid = dbid JOIN pg_roles r ON r.oid = userid
-    WHERE rolname NOT IN ('postgres', 'monitoring', 'pgbouncer', 'replicator', 'rewind_user')
+    WHERE NOT rolsuper AND rolname NOT IN ('monitoring', 'pgbouncer', 'replicator', 'rewind_user')
     AND query ~* '^(\s|--[^\n]*|/[*].*[*]/|[(])*(select|insert|update|delete|merge|with)\M'
     ORDER BY total_exec_time DESC LIMIT 100$$, extnamespace::regnamespace)
 FROM pg_extension WHERE extname = 'pg_stat_statements'

@@ -17,11 +17,13 @@ class Statement(NamedTuple):
     """SQL, and the database to run it in.
 
     + summary: what long SQL does
+    + extension: the one whose scripts it runs
     """
 
     database: str
     sql: str
     summary: str = ""
+    extension: str = ""
 
     @property
     def text(self) -> str:

@@ -175,7 +175,7 @@ TASKS = {task.name: task for task in (
 
     Task("upgrade", "day2/upgrade.py", "reboot max_transaction_seconds anyway",
          needs=SERVERS, runs_in=USUAL, backup="waits"),
-    Task("upgrade --test", "day2/upgrade_trial.py", "major",
+    Task("upgrade --test", "day2/upgrade_trial.py", "major anyway",
          uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | ADOPTION | NO_PRIMARY), backup="spares"),
     Task("upgrade --major", "day2/upgrade_major.py",
          "major confirm max_transaction_seconds anyway", "major",

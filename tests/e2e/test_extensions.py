@@ -83,6 +83,20 @@ def test_a_deploy_updates_an_extension_after_its_package(extended: bed.Run, clus
     assert bed.deploy(*settings()).changes == []
 
 
+def test_code_of_an_owner_stops_only_the_update(extended: bed.Run, cluster: None) -> None:
+    query("""
+        DROP EXTENSION pg_stat_statements; CREATE EXTENSION pg_stat_statements VERSION '1.10';
+        ALTER ROLE app NOLOGIN;
+        SET ROLE app; CREATE FUNCTION pg_stat_statements(text) RETURNS int RETURN 1""")
+    update = 'ALTER EXTENSION "pg_stat_statements" UPDATE'
+    output = bed.deploy(*settings()).stderr
+    assert "function public.pg_stat_statements(text)" in output
+    assert update not in output
+    assert query("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'app'") == "t"
+    assert update in bed.deploy(*settings(), "--data", "anyway=yes").stderr
+    query("DROP FUNCTION pg_stat_statements(text)")
+
+
 def test_a_deploy_updates_timescaledb_without_its_old_library(
     extended: bed.Run, cluster: None
 ) -> None:

@@ -225,6 +225,7 @@ def _upgrades(platform: str) -> dict[tuple[str, str], str]:
     facts = BARE | {
         "MajorProgress": {"plan": None}, "LastRun": "succeeded", "UpgradeReport": "passed",
         "PatroniStatus": members, "CostlyStatements": [[1.0, "7", "app", "app", "SELECT 1"]],
+        "CodeInUpgrade": [],
         "UpgradableServer": {"parameters": ["ssl"], "planner": ["work_mem = '4096'"]},
     }  # fmt: skip
     arguments = {"names": ["patroni"], "role": "replicas", "version": 19}

@@ -328,6 +328,11 @@ class Simulation:
             return "its trial did not end within 20 s"
         return "a file is wrong" if host in self.unstartable else ""
 
+    def CodeInUpgrade(self, _: str, **__: Any) -> list[str]:
+        return []
+
+    CodeInExtension = CodeInUpgrade
+
     def UpgradableServer(self, _: str, **__: Any) -> dict[str, Any]:
         return {"system": "7", "parameters": [], "planner": [], "idle_slots": [], "prepared": 0}
 

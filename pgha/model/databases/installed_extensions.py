@@ -24,11 +24,11 @@ def changes(
         if extension in postponed(database, libraries):
             continue
         if extension not in installed:
-            yield Statement(name, f"CREATE EXTENSION {name_of(extension)} CASCADE;")
+            yield Statement(name, f"CREATE EXTENSION {name_of(extension)} CASCADE;", "", extension)
             continue
         _, _, can_update = installed[extension]
         if can_update:
-            yield Statement(name, f"ALTER EXTENSION {name_of(extension)} UPDATE;")
+            yield Statement(name, f"ALTER EXTENSION {name_of(extension)} UPDATE;", "", extension)
 
 
 def own(state: ServerState) -> Iterator[Statement]:
@@ -37,7 +37,7 @@ def own(state: ServerState) -> Iterator[Statement]:
     After an upgrade from PostgreSQL 15 or 16, this updates it: the metrics need a later version.
     """
     if not state["has_statements"]:
-        yield Statement(SHARED, CREATE_STATEMENTS, f"CREATE EXTENSION {STATEMENTS};")
+        yield Statement(SHARED, CREATE_STATEMENTS, f"CREATE EXTENSION {STATEMENTS};", STATEMENTS)
 
 
 def kept(wanted: Objects, state: ServerState) -> list[str]:

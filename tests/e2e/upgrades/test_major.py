@@ -4,6 +4,7 @@ import re
 import subprocess
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import pytest
@@ -37,8 +38,13 @@ CREATE INDEX ON orders (shop, id);
 CREATE STATISTICS orders_by_city ON shop, city FROM orders;
 CREATE UNLOGGED TABLE scratch AS SELECT 1 AS id;
 CREATE TABLE "Zoë's table" AS SELECT lo_from_bytea(0, 'a large object') AS object;
+CREATE OR REPLACE FUNCTION twice(int) RETURNS int LANGUAGE plpgsql IMMUTABLE
+    AS 'BEGIN RETURN 2 * $1; END';
+CREATE INDEX ON scratch (twice(id));
 VACUUM ANALYZE;
 """
+PLANT = "\\c app\nCREATE TABLE planted (a int GENERATED ALWAYS AS (twice(1)) STORED)"
+PLANTED = "app: public.twice(integer) in default value for column a of table public.planted"
 # PostgreSQL 18 removes this join.
 SELF_JOIN = "SELECT max(a.city) FROM orders a JOIN orders b USING (id)"
 
@@ -107,6 +113,33 @@ def test_the_test_names_statements_whose_plan_changes() -> None:
     assert re.search(r"from PostgreSQL 17\.\d+ to 18\.\d+: passed", output)
     assert re.search(r"1 of \d+ statements have another plan", output)
     assert "SELECT max(a.city) FROM orders a" in output
+
+
+def test_code_of_an_owner_is_refused_unless_it_is_accepted() -> None:
+    bed.sql(bed.primary(), PLANT)
+    make_upgradable()
+    try:
+        for option in (["--test"], CONFIRM):
+            output = pgha(*MAJOR, *option, status=1)
+            assert PLANTED in output
+            assert "add --anyway" in " ".join(output.split())
+        assert ": passed" in pgha(*MAJOR, "--test", "--anyway")
+    finally:
+        bed.sql(bed.primary(), "\\c app\nDROP TABLE planted")
+
+
+def test_code_that_comes_after_the_plan_leaves_the_old_cluster() -> None:
+    primary = bed.primary()
+    with writing_to_17() as clients, ThreadPoolExecutor() as pool:
+        run = pool.submit(pgha, *MAJOR, *CONFIRM, status=1)
+        bed.on(primary, f"until [ -e {STATE} ]; do sleep 0.02; done", timeout=deadlines.DEPLOY)
+        bed.sql(primary, PLANT)
+        output = run.result()
+    bed.sql(primary, "\\c app\nDROP TABLE planted")
+    assert PLANTED in output
+    assert "PostgreSQL 17, with all writes" in output
+    assert clients.pooled_errors == []
+    assert re.search(ALL_PASSED, pgha("check"))
 
 
 def test_an_open_transaction_cancels_it() -> None:

@@ -7,7 +7,6 @@ from dataclasses import replace
 
 from pgha.model.cluster import Node
 from pgha.model.deploy.record import settings
-from pgha.model.postgres import session
 from pgha.model.procedures.upgrade.major import MajorPlan, at_version
 from pgha.model.secrets import Secrets
 from pgha.model.tasks import command
@@ -30,7 +29,6 @@ from pgha.operations.postgresql import databases
 from pgha.operations.procedures.restore import recover
 from pgha.operations.procedures.upgrade.major import members, trial, way_back
 from pgha.operations.util import selinux
-from pgha.operations.util.screen import warn
 from pgha.operations.util.wait import wait_for_all
 
 VERSIONED = ("postgresql_version", "postgresql_packages")
@@ -40,7 +38,6 @@ def try_on_copy(node: Node, version: int) -> None:
     """Test the upgrade on one host. No other host changes."""
     run.barrier("packages")
     if place.is_here(node):
-        warn(session.warning("pg_upgrade"))
         packages.deploy(at_version(node, version))
     run.barrier("test the upgrade")
     if place.is_here(node):

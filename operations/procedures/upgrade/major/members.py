@@ -21,6 +21,7 @@ from pgha.model.systems.extensions import STATEMENTS
 from pgha.model.tasks import command
 from pgha.operations import Commands, operation, pools, postgresql
 from pgha.operations.patroni import wal_directory
+from pgha.operations.postgresql import databases
 from pgha.operations.procedures.upgrade.major import scripts
 from pgha.operations.util import files, units
 from pgha.operations.util.reading import read
@@ -154,10 +155,10 @@ def _remove_command(node: Node) -> StringCommand:
 def update_statements(node: Node) -> Commands:
     """Update the extension that every deploy creates; `pgha check` would warn of its version."""
     outdated = read(OutdatedExtensions, fresh=True, **node.server) or []
-    if any(re.match(rf"{STATEMENTS} \S+ in {SHARED} ", each) for each in outdated):
-        yield postgresql.sql(node, [UPDATE_STATEMENTS])
-    else:
+    if not any(re.match(rf"{STATEMENTS} \S+ in {SHARED} ", each) for each in outdated):
         host.noop("it is up to date")
+    elif databases.may_run_scripts(node, SHARED, STATEMENTS):
+        yield postgresql.sql(node, [UPDATE_STATEMENTS])
 
 
 @operation("Note that the upgrade is finished")

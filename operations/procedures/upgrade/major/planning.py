@@ -7,7 +7,6 @@ from pgha.facts.upgrades import LINKED_WAL, ChangedRows, UpgradableServer
 from pgha.model.cluster import Node
 from pgha.model.deploy.record import settings
 from pgha.model.errors import ClusterError
-from pgha.model.postgres import session
 from pgha.model.procedures.upgrade.major import (
     COMMITTED,
     MajorPlan,
@@ -117,6 +116,7 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
             )
     next_start.require(*(member.name for member in cluster.postgres_members))
     system = _require_upgradable(node, primary)
+    trial.refuse_owners_code(node, primary)
     report = trial.require_passed(node, new)
     began = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC"
     plan = MajorPlan(old, new, primary, choose_keeper(cluster, primary), system, began)
@@ -134,7 +134,6 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
     lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]
     replaced = [member.name for member in cluster.postgres_members if member.name != plan.keeper]
     lines += additions.warnings(cluster, replaced, primary, keeps_altered=True)
-    lines.append(f"Warning: {session.warning('pg_upgrade')}.")
     require_confirmation(cluster.general.name, lines)
     return plan
 

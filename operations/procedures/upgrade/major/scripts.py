@@ -8,11 +8,13 @@ from pgha.agents import upgrade
 from pgha.agents.restore.isolation import NO_WORKERS, PRIVATE, as_options
 from pgha.agents.upgrade.member import Settings
 from pgha.facts.as_owner import AS_OWNER
+from pgha.facts.owners_code import CodeInUpgrade
 from pgha.model.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.model.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
 from pgha.model.secrets import Secrets
 from pgha.model.systems.platforms import PATRONI_PYTHON
 from pgha.model.tls import PATRONI_CURL, ServiceIdentity
+from pgha.operations import run
 from pgha.operations.patroni import wal_directory
 from pgha.operations.patroni.early_failover import etcd_access
 from pgha.operations.patroni.members import PG_REWIND
@@ -53,6 +55,7 @@ def pg_upgrade(old: Node, new: int) -> File:
         "upgrade/pgha-pg-upgrade.j2", **programs(old, new), socket_dir=SOCKET_DIR,
         port=old.cluster.postgresql.port, bundle=BUNDLE, log=LOG,
         private=" ".join(as_options(PRIVATE)), no_workers=" ".join(as_options(NO_WORKERS)),
+        owners_code=CodeInUpgrade.query, anyway=run.options().anyway,
     )  # fmt: skip
     return File(PG_UPGRADE, content, mode="755")
 

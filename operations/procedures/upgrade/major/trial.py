@@ -6,6 +6,7 @@ import shlex
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
+from pgha.facts.owners_code import CodeInUpgrade
 from pgha.facts.upgrades import CostlyStatements, UpgradableServer, UpgradeReport
 from pgha.model.cluster import Node
 from pgha.model.errors import ClusterError
@@ -13,7 +14,8 @@ from pgha.model.procedures.upgrade import trial_report
 from pgha.model.procedures.upgrade.trial_report import Report
 from pgha.model.safety import leader
 from pgha.model.tasks import command
-from pgha.operations import Commands, operation, run
+from pgha.model.text import printable
+from pgha.operations import Commands, guards, operation, run
 from pgha.operations.pgbackrest.repositories import KEEP_RESERVE
 from pgha.operations.pgbackrest.restore_test import RESTORE_TEST
 from pgha.operations.procedures.upgrade.major import scripts
@@ -37,6 +39,7 @@ def upgrade_copy(node: Node, version: int) -> Commands:
         raise ClusterError(
             "cannot test the upgrade: no primary is running", f"Run {command('check')}."
         )
+    refuse_owners_code(node, primary.name)
     yield from files.write(
         [scripts.pg_upgrade(node, version), *_files(node, version, primary.name)]
     )
@@ -51,6 +54,17 @@ def upgrade_copy(node: Node, version: int) -> Commands:
     run.report("\n".join(["", *trial_report.lines(report)]))
     if not report.passed:
         raise ClusterError("the test of the upgrade has failed", trial_report.hint(report))
+
+
+def refuse_owners_code(node: Node, primary: str) -> None:
+    """Refuse early what pgha-pg-upgrade would refuse after the restore, or while clients wait."""
+    code = readable(read(CodeInUpgrade, on=primary, **node.server), "the functions in PostgreSQL")
+    if code:
+        guards.refuse(
+            "cannot upgrade: pg_upgrade could run code of other roles as the superuser",
+            'Read this code: see "Code that pg_upgrade runs" in docs/upgrades.md.',
+            [printable(each) for each in code],
+        )
 
 
 def _files(node: Node, new: int, primary: str) -> list[File]:

@@ -10,6 +10,7 @@ peers:
       node1: leader
       node2: streaming synchronous
       node3: streaming synchronous
+    CodeInUpgrade: []
     CostlyStatements: []
     UpgradableServer:
       parameters:
