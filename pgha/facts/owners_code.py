@@ -29,17 +29,17 @@ WITH RECURSIVE owned AS (
     JOIN pg_roles r ON r.oid = proowner JOIN pg_language l ON l.oid = prolang
     WHERE lanpltrusted AND NOT rolsuper),
 -- A check is planned for a partition, or if a loop of dependencies separates it from its table.
+needs (id, class, object) AS (
+    SELECT c.oid, refclassid, refobjid
+    FROM pg_constraint c JOIN pg_depend ON (classid, objid) = (c.tableoid, c.oid)
+    WHERE contype = 'c' AND (refclassid, refobjid) <> ('pg_class'::regclass, conrelid)
+    UNION SELECT id, refclassid, refobjid
+    FROM needs JOIN pg_depend ON (classid, objid) = (class, object)),
 planned_check AS (
-    SELECT tableoid, * FROM pg_constraint c WHERE contype = 'c' AND (
-        contypid <> 0
-        OR conrelid IN (SELECT inhrelid FROM pg_inherits UNION SELECT inhparent FROM pg_inherits)
-        OR EXISTS (
-            SELECT FROM pg_depend d
-            LEFT JOIN pg_depend e ON (e.classid, e.objid) = (d.refclassid, d.refobjid)
-            WHERE (d.classid, d.objid) = (c.tableoid, c.oid)
-            AND (d.refclassid, d.refobjid) <> ('pg_class'::regclass, conrelid)
-            AND (d.refclassid <> 'pg_proc'::regclass
-                 OR e.refclassid NOT IN ('pg_namespace'::regclass, 'pg_language'::regclass))))),
+    SELECT tableoid, * FROM pg_constraint WHERE contype = 'c' AND (contypid <> 0
+    OR conrelid IN (SELECT inhrelid FROM pg_inherits UNION SELECT inhparent FROM pg_inherits)
+    OR oid IN (SELECT id FROM needs WHERE class = 'pg_class'::regclass
+        OR (class, object) IN (SELECT tableoid, oid FROM pg_type WHERE typtype IN ('c', 'd'))))),
 expression (class, id, relation, tree) AS (
     SELECT tableoid, oid, conrelid, conbin::text FROM planned_check
     UNION ALL SELECT tableoid, oid, stxrelid, stxexprs::text FROM pg_statistic_ext
@@ -72,21 +72,20 @@ called (class, id, function, is_run) AS (
     LEFT JOIN pg_roles r ON r.oid = relowner, regexp_matches(tree, 'funcid (\d+)', 'g') call
     UNION SELECT tableoid, oid, castfunc, true FROM pg_cast
     UNION SELECT tableoid, oid, amproc, true FROM pg_amproc),
-inlined (function, words) AS MATERIALIZED (
-    SELECT oid, regexp_replace(lower(text COLLATE "C") || ' ', '\W+', ' ', 'g')
-    FROM owned, concat(pg_get_expr(proargdefaults, 0), ' ', CASE
+-- Of a name, only the first word is compared, and only as much as PostgreSQL keeps of it.
+-- OPERATOR(…) and U&"…" hide a name.
+inlined (function, word) AS MATERIALIZED (
+    SELECT oid, left(word, 60) FROM owned, concat(pg_get_expr(proargdefaults, 0), ' ', CASE
         WHEN prolang = 14 AND NOT prosecdef AND proconfig IS NULL
-        THEN concat(prosrc, pg_get_function_sqlbody(oid)) END) text
+        THEN concat(prosrc, pg_get_function_sqlbody(oid)) END) text,
+        regexp_split_to_table(lower(text COLLATE "C"), '[^a-z0-9_]') word
     WHERE oid IN (SELECT function FROM called) AND text LIKE '%.%'),
 found AS (
     SELECT class, id, function FROM called JOIN owned ON oid = function WHERE NOT prosecdef
     AND (is_run OR provolatile = 'i' AND (class, id, function) IN (TABLE folded))
     UNION SELECT class, id, function FROM called JOIN inlined USING (function)
-    WHERE words LIKE '% operator %' OR EXISTS (
-        -- PostgreSQL truncates long names.
-        SELECT FROM owned WHERE strpos(words, regexp_replace(
-            concat(' ', lower(proname), CASE WHEN octet_length(proname) < 60 THEN ' ' END),
-            '\W+', ' ', 'g')) > 0)
+    WHERE word IN ('operator', 'u') OR word IN (
+        SELECT left(substring(lower(proname), '^[a-z0-9_]*'), 60) FROM owned)
     -- A domain needs no function of its own: query_to_xml runs any query.
     UNION SELECT class, id, function FROM called JOIN pg_proc p ON p.oid = function
     JOIN pg_constraint c ON (c.tableoid, c.oid) = (class, id)

@@ -44,6 +44,10 @@ RUN = {
         CREATE FUNCTION g() {SQL} RETURN f(1) + (SELECT count(*) FROM t);
         ALTER TABLE t ADD CHECK (a > g());""",
     "body": generated("hides(a)"),
+    "odd name": f"""ALTER FUNCTION f RENAME TO "é f";
+        CREATE FUNCTION g(int) {SQL} AS 'SELECT $1 + public./**/"é f"(1)'; {generated("g(a)")}""",
+    "escaped name": f"""CREATE FUNCTION g(int) {SQL} AS 'SELECT $1 + public.U&"\\0066"(1)';
+        {generated("g(a)")}""",
     "parsed body": f"CREATE FUNCTION g(int) {SQL} RETURN $1 + f(1); {generated('g(a)')}",
     "operator": f"CREATE OPERATOR ! (FUNCTION = f, RIGHTARG = int); {generated('a + !1')}",
     "operator in a body": f"""CREATE OPERATOR ! (FUNCTION = f, RIGHTARG = int);
@@ -68,6 +72,7 @@ NOT_RUN = {
         CREATE FUNCTION plain(text) RETURNS text LANGUAGE sql IMMUTABLE
             AS $$SELECT public.unaccent('public.unaccent', lower($1))$$;
         CREATE DOMAIN mail AS citext DEFAULT f(1) || '@' CHECK (VALUE ~ '@' AND now() IS NOT NULL);
+        CREATE FUNCTION wraps(int) {SQL} RETURN f($1); CREATE TABLE u (a int CHECK (wraps(a) > 0));
         CREATE TYPE span AS RANGE (SUBTYPE = int);
         CREATE TABLE t (
             a int DEFAULT f(1) REFERENCES parent CHECK (a >= f(1)), b varchar CHECK (hides(a) > 0),
