@@ -12,11 +12,15 @@ from pgha.operations import run
 from pgha.operations.util.screen import tell
 
 
+def is_overridden() -> bool:
+    return "anyway" in run.task().options.split() and bool(run.options().anyway)
+
+
 def refuse(problem: str, hint: str, details: Sequence[str] = ()) -> None:
     """Raise ClusterError, unless the user has chosen to go on anyway."""
     override = option("anyway", "yes")
     if "anyway" not in run.task().options.split():
         raise ClusterError(problem, hint, details)
-    if not run.options().anyway:
+    if not is_overridden():
         raise ClusterError(problem, f"{hint} To accept this, add {override}.", details)
     tell("\n    ".join([f"Warning: {override} overrides this refusal: {problem}", *details]))

@@ -241,7 +241,7 @@ def create_stanza(node: Node, has_former_passphrase: bool = False) -> Commands:
             # A backup that was due before the stanza existed has failed. This one replaces it.
             yield StringCommand(f"systemctl reset-failed '{service}@*.service'")
         except ClusterError as error:  # the other repositories, HAProxy and monitoring can work
-            _fail_at_the_end(error)
+            failures.fail_at_the_end(error)
     if cluster.pgbackrest.sealed:
         yield StringCommand(seals.RUN)
 
@@ -261,16 +261,10 @@ def _skip_unreadable(cluster: Cluster, info: Repository, hint: str) -> None:
     if state.is_executing and not info["stanza"]:
         raise ClusterError(failure, f"{hint} Until then, a new repository cannot be used.")
     if state.is_executing and not info["backups"]:
-        _fail_at_the_end(ClusterError(failure, hint))
+        failures.fail_at_the_end(ClusterError(failure, hint))
     elif state.is_executing:
         say(f"WARNING: {problem}")
     host.noop("skipped, since a repository could not be read")
-
-
-def _fail_at_the_end(error: ClusterError) -> None:
-    run.report(f"\nERROR: {error}")
-    run.exit_with(1)
-    failures.postponed().append(error)
 
 
 def pgbackrest_command(cluster: Cluster, arguments: str) -> StringCommand:

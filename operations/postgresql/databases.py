@@ -7,7 +7,6 @@ from pyinfra import host
 from pyinfra import state as pyinfra_state
 
 from pgha.facts.databases import ImportRoles, ServerObjects, StatementError
-from pgha.facts.owners_code import CodeInExtension
 from pgha.model import databases
 from pgha.model.cluster import Node
 from pgha.model.databases import (
@@ -29,9 +28,10 @@ from pgha.model.systems import extensions
 from pgha.model.tasks import option
 from pgha.model.text import printable, some
 from pgha.operations import Commands, guards, operation, pools, postgresql, record, run
+from pgha.operations.postgresql import extension_scripts
 from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import per_run
-from pgha.operations.util.screen import say, tell
+from pgha.operations.util.screen import say
 
 # PostgreSQL cannot copy a template that has a session, and PgBouncer keeps one after its client has
 # left. template0 has none, but lacks what the administrator has added to template1.
@@ -79,7 +79,7 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
         change
         for change in changes
         if not (change.extension and change.database in state["databases"])
-        or may_run_scripts(node, change.database, change.extension)
+        or extension_scripts.may_run(node, change.database, change.extension)
     ]
     differing = databases.slot_differences(wanted, state)
     if not changes:
@@ -87,35 +87,23 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
         return
     for change in changes:
         say(change.text)
-    yield postgresql.sql(node, _script(changes))
+    yield postgresql.sql(node, _script(changes, guards.is_overridden()))
+    _report_skipped(node, wanted, applied, changes)
     pools.log_in(node, databases.new_passwords(state, passwords))
     pools.changes().add("roles and databases")
     changed_slots().update(dict.fromkeys(differing.new, True))
     changed_slots().update(dict.fromkeys(differing.dropped, False))
 
 
-def may_run_scripts(node: Node, database: str, extension: str) -> bool:
-    """Return whether to create or update an extension. A refusal does not end the run.
-
-    Otherwise, a database's owner could prevent all repairs with one function.
-    """
-    code = read(CodeInExtension, fresh=True, **node.server, database=database, extension=extension)
-    subject = f"the extension {extension} in {printable(database)}"
-    if code is None:
-        tell(f"Warning: skipped {subject}: could not read the functions there. Deploy again.")
-        return False
-    try:
-        if code:
-            guards.refuse(
-                f"cannot create or update {subject}: its script could run code of other roles as"
-                " the superuser",
-                "Rename this code or move it to another schema, and deploy.",
-                [printable(each) for each in code],
-            )
-    except ClusterError as refusal:
-        tell(f"Warning: {refusal}")
-        return False
-    return True
+def _report_skipped(
+    node: Node, wanted: Objects, applied: Objects, sent: Collection[Statement]
+) -> None:
+    """Report the extensions that the script has skipped."""
+    sent = [change for change in sent if change.extension]
+    if sent and pyinfra_state.is_executing and (state := _read(node, wanted, applied)):
+        for change in databases.changes(wanted, applied, state, {}):
+            if change in sent:
+                extension_scripts.report_skipped(node, change.database, change.extension)
 
 
 def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
@@ -288,23 +276,24 @@ def _require_droppable(wanted: Objects, state: ServerState) -> None:
         )
 
 
-def _script(changes: list[Statement]) -> list[str]:
+def _script(changes: list[Statement], anyway: bool = False) -> list[str]:
     """Return the statements, and connect to the database of each."""
     lines: list[str] = []
     current = SHARED
-    for database, sql, *_ in changes:
+    for database, sql, _, extension in changes:
         connect = f"\\connect -reuse-previous=on {session.dbname(database)}"
         if sql.startswith("ALTER EXTENSION"):
-            # TimescaleDB requires that this is the first statement of a session.
-            lines += [connect, sql]
+            # TimescaleDB requires a new session for this.
+            lines += [connect, *extension_scripts.guarded(extension, [sql], anyway)]
             current = ""
             continue
         if database != current:
             lines += [connect, *postgresql.LOG_NOTHING]
             current = database
-        if sql.startswith("CREATE EXTENSION"):
+        if extension:
             # It goes to the first schema of search_path, unless it names its own.
-            lines += ["SET search_path = public;", sql, "RESET search_path;"]
+            in_public = ["SET search_path = public;", sql, "RESET search_path;"]
+            lines += extension_scripts.guarded(extension, in_public, anyway)
             continue
         if sql.startswith("CREATE DATABASE"):
             lines.append(FREE_TEMPLATE)

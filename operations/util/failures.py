@@ -44,6 +44,13 @@ class ProgramError(ClusterError):
         super().__init__(problem, hint, main_lines(output), hosts)
 
 
+def fail_at_the_end(error: ClusterError) -> None:
+    """Let this run continue, and end with this error."""
+    run.report(f"\nERROR: {error}")
+    run.exit_with(1)
+    postponed().append(error)
+
+
 def without_progress(output: Iterable[str]) -> list[str]:
     return [line for line in output if not PROGRESS.match(line)]
 

@@ -19,6 +19,7 @@ class CodeInUpgrade(EachDatabase[str]):
     pg_upgrade reads no rows, but it plans expressions. The planner runs an immutable function whose
     arguments are constant. It also plans the defaults of arguments, and the bodies of functions in
     SQL. These may be mere text, in which only a name with a schema can mean another function.
+    SECURITY DEFINER does not help: the session keeps a search_path that such a function sets.
     tests/operations/test_owners_code.py compares the places with what pg_upgrade does.
     """
 
@@ -63,7 +64,8 @@ folded AS (
     SELECT class, id, call[1]::oid AS function
     FROM (SELECT DISTINCT ON (class, id) * FROM reduced ORDER BY class, id, length(tree)) shortest,
          regexp_matches(tree, 'funcid (\d+) [^{}@]*[{}]', 'g') call),
--- Each constant of a domain is checked. ANALYZE computes expressions as the owner of their table.
+-- Each constant of a domain is checked, also in the statistics of a column.
+-- ANALYZE computes expressions as the owner of their table.
 -- A virtual column may stand for a constant.
 called (class, id, function, is_run) AS (
     SELECT class, id, call[1]::oid, c.oid IS NULL OR rolsuper OR EXISTS (
@@ -78,18 +80,19 @@ inlined (function, word) AS MATERIALIZED (
     SELECT oid, left(word, 60) FROM owned, concat(pg_get_expr(proargdefaults, 0), ' ', CASE
         WHEN prolang = 14 AND NOT prosecdef AND proconfig IS NULL
         THEN concat(prosrc, pg_get_function_sqlbody(oid)) END) text,
-        regexp_split_to_table(lower(text COLLATE "C"), '[^a-z0-9_]') word
+        regexp_split_to_table(
+            replace(lower(text COLLATE "C"), 'u&"', ' operator '), '[^a-z0-9_]') word
     WHERE oid IN (SELECT function FROM called) AND text LIKE '%.%'),
 found AS (
-    SELECT class, id, function FROM called JOIN owned ON oid = function WHERE NOT prosecdef
-    AND (is_run OR provolatile = 'i' AND (class, id, function) IN (TABLE folded))
+    SELECT class, id, function FROM called JOIN owned ON oid = function
+    WHERE is_run OR provolatile = 'i' AND (class, id, function) IN (TABLE folded)
     UNION SELECT class, id, function FROM called JOIN inlined USING (function)
-    WHERE word IN ('operator', 'u') OR word IN (
+    WHERE word = 'operator' OR word IN (
         SELECT left(substring(lower(proname), '^[a-z0-9_]*'), 60) FROM owned)
     -- A domain needs no function of its own: query_to_xml runs any query.
     UNION SELECT class, id, function FROM called JOIN pg_proc p ON p.oid = function
     JOIN pg_constraint c ON (c.tableoid, c.oid) = (class, id)
-    WHERE contypid <> 0 AND NOT prosecdef AND (provolatile = 'v' OR proname LIKE '%\_to\_xml%'))
+    WHERE contypid <> 0 AND (provolatile = 'v' OR proname LIKE '%\_to\_xml%'))
 SELECT to_json(format('%s: %s in %s',
     current_database(), function::regprocedure, pg_describe_object(class, id, 0)))
 FROM found
@@ -123,19 +126,29 @@ route AS (
     AND (source = installed_version
          OR installed_version IS NULL AND (name, source) IN (SELECT name, versions FROM file))
     UNION SELECT name, default_version FROM extension),
+-- The name after AGGREGATE is no call.
 script AS MATERIALIZED (
     SELECT regexp_replace(lower(encode(pg_read_binary_file(location), 'escape')),
-                          '--[^\n]*|pg_catalog[.]\w+', '', 'g') AS text
+                          '--[^\n]*|pg_catalog[.]\w+|\maggregate +\w+', '', 'g') AS text
     FROM file WHERE EXISTS (SELECT FROM route WHERE route.name = file.name
                             AND strpos('--' || path || '--', '--' || versions || '--') > 0)),
+-- A script has no value of these types. PostgreSQL takes a literal for one of them only if another
+-- argument fits better than in all other candidates.
+private_enum AS (
+    SELECT t.oid FROM pg_type t JOIN pg_roles r ON r.oid = typowner
+    WHERE typtype = 'e' AND NOT rolsuper
+    EXCEPT SELECT casttarget FROM pg_cast WHERE castcontext = 'i'
+    EXCEPT SELECT objid FROM pg_depend WHERE classid = 'pg_type'::regclass AND deptype = 'e'),
 candidate (class, id, schema, owner, is_named) AS (
     SELECT tableoid, oid, pronamespace, proowner, lower(proname) IN (
         SELECT (regexp_matches(text, '(\w+)"?\s*[(]', 'g'))[1] FROM script)
-    FROM pg_proc
+    FROM pg_proc WHERE pronargs = 0 OR NOT proargtypes::oid[] <@ ARRAY(TABLE private_enum)
     UNION ALL SELECT tableoid, oid, oprnamespace, oprowner,
         oprname IN (SELECT oprname FROM pg_operator WHERE oid < 16384)
         OR EXISTS (SELECT FROM script WHERE strpos(text, oprname) > 0)
-    FROM pg_operator)
+    FROM pg_operator o WHERE NOT (ARRAY[oprleft, oprright] && ARRAY(TABLE private_enum)
+        AND ARRAY[oprleft, oprright] <@ ARRAY(TABLE private_enum UNION SELECT oprleft
+            FROM pg_operator WHERE oid < 16384 AND oprname = o.oprname AND oprleft = oprright)))
 SELECT coalesce(json_agg(pg_describe_object(class, id, 0) ORDER BY id), '[]')
 FROM candidate JOIN pg_roles r ON r.oid = owner JOIN pg_namespace n ON n.oid = schema
 WHERE NOT rolsuper AND nspname IN (SELECT schema FROM extension)

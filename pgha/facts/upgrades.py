@@ -137,6 +137,7 @@ _PROGRESS = f"""
 echo "plan $(cat {WORK}/plan 2>/dev/null)"
 echo "state $(cat {WORK}/state 2>/dev/null)"
 echo "undo $(ls {WORK}/undo 2>/dev/null)"
+sed 's/^/code /' {WORK}/code 2>/dev/null
 echo "unit $(systemctl is-active {UNIT} 2>/dev/null)"
 echo "patroni $(systemctl is-active patroni 2>/dev/null)"
 echo "version $(as_owner cat $data/PG_VERSION 2>/dev/null)"
@@ -165,6 +166,7 @@ class MajorProgress(Fact[UpgradeState | None]):
             has_patroni=values["patroni"] in ("active", "activating"),
             version=int(values["version"] or 0),
             obstacle=values.get("obstacle", ""),
+            code=tuple(json.loads(line[5:]) for line in output if line.startswith("code ")),
         )
 
 

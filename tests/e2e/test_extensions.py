@@ -89,9 +89,10 @@ def test_code_of_an_owner_stops_only_the_update(extended: bed.Run, cluster: None
         ALTER ROLE app NOLOGIN;
         SET ROLE app; CREATE FUNCTION pg_stat_statements(text) RETURNS int RETURN 1""")
     update = 'ALTER EXTENSION "pg_stat_statements" UPDATE'
-    output = bed.deploy(*settings()).stderr
-    assert "function public.pg_stat_statements(text)" in output
-    assert update not in output
+    refused = bed.pyinfra("deploy.py", "-y", "--json", *settings())
+    assert refused.code == 1
+    assert "function public.pg_stat_statements(text)" in refused.stderr
+    assert update not in refused.stderr
     assert query("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'app'") == "t"
     assert update in bed.deploy(*settings(), "--data", "anyway=yes").stderr
     query("DROP FUNCTION pg_stat_statements(text)")

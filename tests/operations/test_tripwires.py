@@ -195,10 +195,10 @@ def test_a_deploy_changes_the_owner_and_drops_privileges(wired):
     wired.server.sql(f"CREATE ROLE new; CREATE ROLE former; CREATE DATABASE {name_of(odd)}")
     changes = [
         *ownership.give_database(DATABASE, OWNER, "new"),
-        Statement(DATABASE, 'CREATE EXTENSION "citext" CASCADE;'),
+        Statement(DATABASE, 'CREATE EXTENSION "citext" CASCADE;', "", "citext"),
         Statement(odd, "DROP OWNED BY former;"),
     ]
-    wired.sql("\n".join(_script(changes)), "postgres")
+    wired.sql("\n".join(_script(changes, anyway=True)), "postgres")  # the scan would skip citext
     owner = "SELECT relowner::regrole, to_regtype('public.citext') FROM pg_class"
     assert wired.sql(f"{owner} WHERE relname = 'orders'") == ["new|public.citext"]
     assert not (wired.server.home / "ran").exists()

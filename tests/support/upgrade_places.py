@@ -61,11 +61,22 @@ RUN = {
         CREATE FUNCTION g(e) {SQL} AS 'SELECT public.f(1)';
         CREATE CAST (e AS int) WITH FUNCTION g AS IMPLICIT;
         CREATE TABLE t (a e REFERENCES parent);""",
+    # The function runs as its owner, but the session keeps the search_path that it sets.
+    "security definer": f"""CREATE FUNCTION g(int) {SQL} SECURITY DEFINER
+            RETURN length(set_config('search_path', 'public', false));
+        CREATE FUNCTION equals(oid, regclass) RETURNS bool RETURN $1 = $2::oid AND f(1) > 0;
+        CREATE OPERATOR = (FUNCTION = equals, LEFTARG = oid, RIGHTARG = regclass);
+        {generated("a + g(1)")}""",
     "table of the superuser": f"""RESET SESSION AUTHORIZATION;
         {TABLE} INSERT INTO t VALUES (1); CREATE STATISTICS s ON (public.f(a)) FROM t;""",
 }  # fmt: skip
-# A foreign key plans the index of any table, but only after the session has lost its cache.
-SOMETIMES = {"index": f"{CHILD} CREATE INDEX ON t ((a + f(1)));"}
+SOMETIMES = {
+    # A foreign key plans the index of any table, but only after the session has lost its cache.
+    "index": f"{CHILD} CREATE INDEX ON t ((a + f(1)));",
+    # Since PostgreSQL 18, pg_upgrade restores statistics, and so checks the values in them.
+    "domain in a column": f"{DOMAIN} CREATE TABLE t (a d);"
+    " INSERT INTO t VALUES (1), (2); ANALYZE t;",
+}
 NOT_RUN = {
     "ordinary": f"""
         CREATE EXTENSION unaccent; CREATE EXTENSION citext;
@@ -92,5 +103,6 @@ NOT_RUN = {
     "ordinary partitions": f"""{PARTITIONED} {PARTITION} INSERT INTO t VALUES (1);
         CREATE INDEX ON t (f(a)); ALTER TABLE t ADD CHECK (f(a) > 0 AND note('check'));""",
     "check that is not valid": f"{TABLE} ALTER TABLE t ADD CHECK (a > f(1)) NOT VALID;",
-    "security definer": f"ALTER FUNCTION f SECURITY DEFINER; {DOMAIN} {generated('a + f(1)')}",
+    "alias u": f"""{TABLE} CREATE FUNCTION g(int) {SQL} AS 'SELECT u FROM pg_catalog.abs($1) u';
+        CREATE INDEX ON t (g(a));""",
 }  # fmt: skip

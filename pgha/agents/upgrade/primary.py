@@ -68,7 +68,8 @@ def upgrade(member: Member) -> None:
     if (keys := member.keys()).leader == given.name:
         member.etcd(lambda etcd: etcd.commit(Transaction([LOCK], {LOCK: None}), keys))
     checkpoint = _control(member, given.old_bin, given.data, "Latest checkpoint location")
-    member.postgres(*member.step("link"))
+    if code := member.postgres(*member.step("link")).strip():
+        member.write_note("code", code)
     member.postgres(*member.step("pack", checkpoint))
 
     def has_replayed() -> bool:

@@ -170,12 +170,14 @@ def test_an_unknown_extension_is_refused() -> None:
 
 
 def test_an_extension_is_updated_first_in_a_session() -> None:
-    """TimescaleDB refuses to be updated after any other statement."""
-    update = Statement("app", 'ALTER EXTENSION "timescaledb" UPDATE;')
+    """TimescaleDB refuses to be updated after a statement that has loaded it."""
+    update = Statement("app", 'ALTER EXTENSION "timescaledb" UPDATE;', "", "timescaledb")
     lines = _script([Statement("app", "SELECT 1;"), update, Statement("app", "SELECT 2;")])
     connect = "\\connect -reuse-previous=on app"
-    assert lines[lines.index(update.sql) - 1] == connect
-    after = lines[lines.index(update.sql) + 1 :]
+    start = lines.index("SET timescaledb.disable_load = on;")
+    assert lines[start - 1] == connect
+    assert lines[lines.index(update.sql) - 1] == "RESET timescaledb.disable_load;"
+    after = lines[lines.index(r"\endif") + 1 :]
     assert (after[0], after[-1]) == (connect, "SELECT 2;")
 
 

@@ -18,13 +18,15 @@ from pgha.model.procedures.upgrade.major import UNIT, WORK, MajorPlan, UpgradeSt
 from pgha.model.secrets import Secrets
 from pgha.model.sql import SHARED
 from pgha.model.systems.extensions import STATEMENTS
-from pgha.model.tasks import command
-from pgha.operations import Commands, operation, pools, postgresql
+from pgha.model.tasks import command, option
+from pgha.model.text import printable
+from pgha.operations import Commands, guards, operation, pools, postgresql
 from pgha.operations.patroni import wal_directory
-from pgha.operations.postgresql import databases
+from pgha.operations.postgresql import extension_scripts
 from pgha.operations.procedures.upgrade.major import scripts
 from pgha.operations.util import files, units
 from pgha.operations.util.reading import read
+from pgha.operations.util.screen import tell
 from pgha.operations.util.wait import wait_until
 
 START = f"systemctl daemon-reload && systemctl enable {UNIT} && sync && systemctl start {UNIT}"
@@ -102,6 +104,9 @@ def require_started(node: Node, plan: MajorPlan, role: str) -> Commands:
     if not state.is_executing:
         return
     primary = progress_of(plan.primary, node)
+    if role == "primary" and primary.code:
+        heading = f"Warning: {option('anyway', 'yes')} has accepted this code of other roles:"
+        tell("\n    ".join([heading, *map(printable, primary.code)]))
     if primary.state == "failed":
         log = _log()
         yield _remove_command(node)
@@ -157,8 +162,9 @@ def update_statements(node: Node) -> Commands:
     outdated = read(OutdatedExtensions, fresh=True, **node.server) or []
     if not any(re.match(rf"{STATEMENTS} \S+ in {SHARED} ", each) for each in outdated):
         host.noop("it is up to date")
-    elif databases.may_run_scripts(node, SHARED, STATEMENTS):
-        yield postgresql.sql(node, [UPDATE_STATEMENTS])
+    elif extension_scripts.may_run(node, SHARED, STATEMENTS):
+        lines = extension_scripts.guarded(STATEMENTS, [UPDATE_STATEMENTS], guards.is_overridden())
+        yield postgresql.sql(node, lines)
 
 
 @operation("Note that the upgrade is finished")

@@ -44,6 +44,7 @@ class UpgradeState:
     + is_undo: an undo has begun
     + version: the major version of the data directory, 0 without data
     + obstacle: why the data directory cannot be upgraded, "" if it can
+    + code: that of other roles, which the last scan has found and --anyway has accepted
     """
 
     plan: MajorPlan | None = None
@@ -53,6 +54,7 @@ class UpgradeState:
     has_patroni: bool = True
     version: int = 0
     obstacle: str = ""
+    code: tuple[str, ...] = ()
 
     @property
     def is_open(self) -> bool:
