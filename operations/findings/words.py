@@ -9,8 +9,8 @@ from pgha.model.postgres.session import dbname
 from pgha.model.text import VERBATIM
 
 SHOWN_PER_KIND = 3
-# Of the statements in a database, only these run no function of its owner as the caller.
-FOR_SUPERUSER = {"integrity", "job", "old_table", "view"}
+# These statements can need the superuser, and run no function of an owner as the caller.
+FOR_SUPERUSER = {"integrity", "job", "old_table"}
 
 
 class Summary(NamedTuple):
@@ -55,8 +55,8 @@ def _session(finding: Finding) -> str:
     if not finding.database:
         return "with `pgha psql`"
     if finding.kind in FOR_SUPERUSER:
-        return f"with `pgha psql {dbname(finding.database)}`"
-    return f"logged in to {finding.database} as the table's owner, not as a superuser"
+        return f"with `pgha psql --superuser {dbname(finding.database)}`"
+    return f"with `pgha psql {dbname(finding.database)}` or another login of the table's owner"
 
 
 def _escaped(lines: list[str]) -> list[str]:

@@ -1,12 +1,13 @@
 """Tasks without a script. They run from top to bottom, and start programs on hosts over ssh."""
 
 import os
+import secrets
 import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -36,6 +37,8 @@ from pgha.operations.util.screen import Screen, begin
 NEEDS_PASSWORD = 77  # an exit status
 # On some systems, sudo sets the variables of /etc/environment, which may lead psql elsewhere.
 CLEAN = "env -u PGHOST -u PGUSER -u PGDATABASE -u PGSERVICE PGCONNECT_TIMEOUT=30"
+WRITE_PIPE = f"""text=$(cat) && mkfifo -m 600 "$0" && echo {MARK} &&
+printf '%s\\n' "$text" | timeout 600 tee "$0" >/dev/null; rm -f "$0" """
 
 Process: TypeAlias = "subprocess.Popen[bytes]"
 
@@ -178,22 +181,54 @@ def output_of(
     return process.wait(), own_output(lines)
 
 
+@contextmanager
+def piped(name: str, text: str, folder: str, user: str = "") -> Iterator[str]:
+    """Yield a named pipe on a host, for a secret that a program cannot get on its stdin.
+
+    + user: who can read it once; by default, the user who logs in
+    """
+    pipe = f"{folder}/pgha-pipe-{secrets.token_hex(8)}"
+    words, stream = ["bash", "-c", WRITE_PIPE, pipe], subprocess.PIPE
+    writer: Any = (
+        start(name, words, user, stdout=stream)
+        if user
+        else subprocess.Popen(_ssh(name, shlex.join(words)), stdin=stream, stdout=stream)
+    )
+    try:
+        with suppress(BrokenPipeError), writer.stdin:  # its stderr has the reason
+            writer.stdin.write(text.encode(errors="surrogateescape"))
+        if not any(line.endswith(f"{MARK}\n".encode()) for line in writer.stdout):
+            raise ProgramError(f"could not open a session on {name}", [], AGAIN, writer.wait() or 1)
+        yield pipe
+    finally:
+        writer.kill()
+
+
 def execute(name: str, words: Sequence[str], user: str = "postgres") -> NoReturn:
     """Run a program on a host with this program's input and output, and exit with its status."""
     sys.stdout.flush()
     has_terminal = sys.stdin.isatty() and sys.stdout.isatty()
-    if has_terminal or name not in _without_sudo:  # sudo can ask by itself
-        begin()
-        process = subprocess.Popen(_ssh(name, _sudo(words, user), has_terminal))
-        for number in (signal.SIGINT, signal.SIGTERM):  # ssh must not outlast this process
-            signal.signal(number, lambda received, _: process.send_signal(received))
-        status = process.wait()
+    if has_terminal and name in _without_sudo and connection.given_sudo_password(name):
+        # The user has typed it already, so sudo must not ask again.
+        with piped(name, connection.sudo_password(name), "/tmp") as pipe:  # noqa: S108
+            command = _sudo(words, user, f"{{ exec 3<&0 <{pipe}; {ASKPASS}") + " <&3 3<&-; }"
+            status = _wait(_ssh(name, shlex.join(["sh", "-c", command]), has_terminal))
+    elif has_terminal or name not in _without_sudo:  # sudo can ask by itself
+        status = _wait(_ssh(name, _sudo(words, user), has_terminal))
     else:
         status = _feed(start(name, words, user), "cat")
     # ssh has the same status if a signal has ended the program, as in `pgha logs node1 | head`.
     if status == ssh.NO_LOGIN and _try(name, "true", [])[0] == ssh.NO_LOGIN:
         raise ProgramError(f"the connection to {name} was lost", [], AGAIN, status)
     sys.exit(128 - status if status < 0 else status)
+
+
+def _wait(ssh_command: list[str]) -> int:
+    begin()
+    process = subprocess.Popen(ssh_command)
+    for number in (signal.SIGINT, signal.SIGTERM):  # ssh must not outlast this process
+        signal.signal(number, lambda received, _: process.send_signal(received))
+    return process.wait()
 
 
 def call(name: str, words: Sequence[str]) -> int:

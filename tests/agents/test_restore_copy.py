@@ -92,7 +92,7 @@ PSQL = r"""#!/bin/sh
 echo "$PGOPTIONS" >options
 case "$*" in
     *regclass*) echo "$*" >>moved; ! grep -q nothing moved && echo 16400 ;;
-    *'-U app -d app -c SELECT'*) echo 1000 ;;
+    *'-U app -d app') grep -q ^SELECT && echo 1000 ;;
     *'-d app -c SELECT'*) echo 'as the superuser' ;;
     *'FROM pg_database'*) echo app ;;
     *'-d app -c'*) ;;

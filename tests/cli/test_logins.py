@@ -227,8 +227,9 @@ def test_both_ways_log_in_or_give_the_same_reason(setup, task, server, tmp_path)
         assert done.returncode == 1
         assert setup.reason in done.stderr
     else:
-        # sshd runs no command, so the status gets no further than its first one.
-        assert "db1 did not answer" in done.stderr if task == "status" else done.returncode == 0
+        # sshd runs no command, so neither gets further than its first one. ssh would end with 255.
+        problem = "db1 did not answer" if task == "status" else "could not open a session on db1"
+        assert (problem in done.stderr, done.returncode) == (True, 1)
         assert (keys / "logins").read_text()
 
 

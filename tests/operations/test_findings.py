@@ -33,13 +33,14 @@ def test_many_findings_fit_the_screen_with_the_worst_first() -> None:
     assert outcome.evidence.splitlines()[::3] == [
         "node1, app: last is bad", "and 9,998 more of this kind",
     ]  # fmt: skip
-    assert outcome.hint == "Fix, with `pgha psql app`:\n  FIX last;\n  FIX t0;\n  FIX t1;"
+    advice = "Fix, with `pgha psql app` or another login of the table's owner"
+    assert outcome.hint == f"{advice}:\n  FIX last;\n  FIX t0;\n  FIX t1;"
 
 
 def test_a_hint_names_the_owner_or_a_database_that_no_shell_interprets() -> None:
     odd = finding("t")._replace(database="$(a) b=c")
     assert "`pgha psql postgresql:///%24%28a%29%20b%3Dc`" in tables(odd).hint
-    assert "owner, not as a superuser" in tables(odd._replace(kind="not_valid")).hint
+    assert "`pgha psql --superuser postgresql:" in tables(odd._replace(kind="integrity")).hint
 
 
 def test_a_name_does_not_control_the_terminal_and_a_statement_is_not_wrapped() -> None:

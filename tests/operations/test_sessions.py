@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import gevent.subprocess
 import pytest
@@ -81,3 +82,29 @@ def test_a_signal_for_pgha_also_ends_ssh() -> None:
         pgha.terminate()
         assert pgha.wait() == 128 + signal.SIGTERM
     assert not Path(f"/proc/{child}").exists()
+
+
+def test_at_a_terminal_sudo_gets_a_known_password_and_the_program_gets_the_input(
+    monkeypatch, tmp_path: Path
+) -> None:
+    sudo = f"#!/bin/sh\n[ $1 = -V ] || {{ $SUDO_ASKPASS P; cat; }} >{tmp_path}/got\n"
+    (tmp_path / "sudo").write_text(sudo)
+    (tmp_path / "sudo").chmod(0o755)
+    lines = []
+
+    def ssh(_: str, line: str, has_terminal: bool = False) -> list[str]:
+        lines.append(line)
+        typed = "echo typed | " if has_terminal else ""
+        return ["sh", "-c", f"PATH={tmp_path}:$PATH; {typed}{line}"]
+
+    monkeypatch.setattr(sessions, "_ssh", ssh)
+    monkeypatch.setattr(sessions, "_without_sudo", {"node1"})
+    monkeypatch.setattr(connection, "given_sudo_password", lambda _: "s3cret")
+    monkeypatch.setattr(connection, "sudo_password", lambda _: "s3cret")
+    monkeypatch.setattr(signal, "signal", lambda *_: None)
+    for stream in ("stdin", "stdout"):
+        monkeypatch.setattr(sys, stream, Mock(isatty=lambda: True))
+    with pytest.raises(SystemExit, match="0"):
+        sessions.execute("node1", ["psql"])
+    assert (tmp_path / "got").read_text() == "s3cret\ntyped\n"
+    assert "s3cret" not in "".join(lines)

@@ -221,7 +221,7 @@ def test_findings_and_their_repairs_run_no_code_as_the_superuser(wired):
     for finding in filter(lambda each: each.statement, findings):
         hint = words.summary({"node1": Report([], [finding], True)}, lambda _: True).hint
         statement = f"SET search_path = public, pg_catalog; {finding.statement}"
-        is_for_superuser = f"`pgha psql {session.dbname(DATABASE)}`" in hint
-        assert is_for_superuser or "owner, not as a superuser" in hint
+        is_for_superuser = f"`pgha psql --superuser {session.dbname(DATABASE)}`" in hint
+        assert is_for_superuser or f"`pgha psql {session.dbname(DATABASE)}`" in hint
         wired.sql(statement if is_for_superuser else as_owner(OWNER, statement))
         assert wired.fired() == set(), hint

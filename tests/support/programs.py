@@ -84,7 +84,7 @@ PROGRAMS = {
     "why": _prints(r"sudo sh$", "sudo: unable to execute /usr/bin/sh: Input/output error"),
     "positions": _prints("pgha-early-failover position", "sh: 1: Cannot fork"),
     "top": _prints("psql", NO_SERVER, 2),
-    "psql": _prints("psql", NO_SERVER, 2),
+    "psql": _prints("eval .*/pgha-pipe-", NO_SERVER, 2),
     "patronictl": _prints("patronictl", "Error: Can not find suitable configuration of DCS"),
     "pgbackrest": _prints("pgbackrest --stanza", "ERROR: [055]: unable to load info file", 55),
     "export-monitoring": _prints("fact HostIdentity", "sh: 1: Cannot fork"),

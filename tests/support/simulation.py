@@ -23,7 +23,7 @@ from pgha.agents.findings.model import ARCHIVE, RETURN, TAKE_OVER, Unmet
 from pgha.agents.site_guard import protocol
 from pgha.agents.site_guard.lag import Lag
 from pgha.cli.commands import looking, moving_in
-from pgha.facts import readiness
+from pgha.facts import MARK, readiness
 from pgha.facts.additions import Additions
 from pgha.facts.bucket import Claim
 from pgha.facts.environment import HostEnvironment
@@ -427,6 +427,8 @@ class Simulation:
             status = 1
         elif "sudo -n true" in command:
             status = 77 * bool(self.sudo_password)
+        elif "/pgha-pipe-" in command and "mkfifo" in command:
+            return ["sh", "-c", f"cat >/dev/null; echo {MARK}"]
         elif "pgha-early-failover position" in command:
             output = f"upgrade\n{host}: timeline 1, position 9 (0/9)\nversion 18\nsystem 7"
             return ["echo", output]

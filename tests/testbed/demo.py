@@ -68,12 +68,12 @@ Try next:
   Move the primary back to it:
     {pgha} switchover {primary}
 
-  Open a session on the primary, wherever it is:
+  Open a session as the database's owner on the primary, wherever it is:
     {pgha} psql app
 
   Drop a table, and find that accident. The last line of the list puts the table back:
     {pgha} psql app \\
-      -c "SET ROLE app; CREATE TABLE orders AS SELECT 7 AS id" -c "DROP TABLE orders"
+      -c "CREATE TABLE orders AS SELECT 7 AS id" -c "DROP TABLE orders"
     {pgha} accidents
 
   Look at the database as it was a minute ago:

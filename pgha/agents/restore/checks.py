@@ -33,6 +33,6 @@ def require_answer(copy: Copy) -> None:
         f'ALTER ROLE "{copy.owner}" LOGIN CONNECTION LIMIT -1;'
         f' ALTER DATABASE "{copy.database}" CONNECTION LIMIT -1',
     )
-    answer = copy.app_sql("-U", copy.owner, "-d", copy.database, "-c", copy.query)
+    answer = copy.app_sql("-U", copy.owner, "-d", copy.database, stdin=copy.query)
     if answer != copy.expected:
         raise Failure(f"the query returned '{answer[:200]}', not '{copy.expected}'")

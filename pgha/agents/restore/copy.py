@@ -69,10 +69,10 @@ class Copy:
     def sql(self, *words: str, stdin: str = "") -> str:
         return tools.output(*tools.PSQL, "-h", self.work, *words, stdin=stdin)
 
-    def app_sql(self, *words: str) -> str:
+    def app_sql(self, *words: str, stdin: str = "") -> str:
         """Use a session without this program's search_path: it finds names as applications do."""
-        options = {"PGOPTIONS": tools.session_options(self.app_options, self.data)}
-        return tools.output(*tools.PSQL, "-h", self.work, *words, env=os.environ | options)
+        env = os.environ | {"PGOPTIONS": tools.session_options(self.app_options, self.data)}
+        return tools.output(*tools.PSQL, "-h", self.work, *words, stdin=stdin, env=env)
 
     def lock(self, wait: bool = False) -> bool:
         """Take the lock until this program ends. Two runs would remove each other's copy."""

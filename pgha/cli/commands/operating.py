@@ -2,7 +2,6 @@
 
 import json
 import math
-import re
 import shutil
 import sys
 from argparse import ArgumentParser
@@ -22,13 +21,13 @@ from pgha.cli.command_line import (
     options,
     run,
 )
-from pgha.model.cluster import SOCKET_DIR
 from pgha.model.diagnosis.migration.report import parse_limit
-from pgha.model.postgres.session import dbname
+from pgha.model.postgres import psql_command
 from pgha.model.procedures import times
 from pgha.model.procedures.restore.targets import Target, at_time, parse_target
 from pgha.operations import sessions
 from pgha.operations.procedures.restore.source import own_repository
+from pgha.operations.sessions import login
 from pgha.operations.sessions.copies import look, migration, tool
 from pgha.operations.sessions.reconnect import reconnect
 from pgha.operations.sessions.restart import reinit, restart
@@ -40,16 +39,16 @@ PASSED_ON = {"ignore_unknown_options": True, "allow_interspersed_args": False}
 
 @command(HEADING, context_settings=PASSED_ON)
 @click.option("--replica", is_flag=True, help="Connect to a replica, for reads.")
+@click.option("--superuser", is_flag=True, help="Log in as the superuser instead of the owner.")
 @click.option("--at", metavar="TIME", help="Read a copy of that time instead: an age or a time.")
 @click.option("--before", metavar="TRANSACTION", help="The same for a line of `pgha accidents`.")
 @options("repository", "as_of")
 @TIMELINE
-@click.argument("database", default="postgres")
-@click.argument("arguments", nargs=-1, type=click.UNPROCESSED)
-def psql(replica: bool, database: str, arguments: Sequence[str], **given: str | None) -> None:
-    """Open a session on the primary as the superuser. It accepts the options of psql.
+@click.argument("arguments", metavar="[DATABASE] [ARGUMENTS]...", nargs=-1, type=click.UNPROCESSED)
+def psql(replica: bool, superuser: bool, arguments: Sequence[str], **given: str | None) -> None:
+    """Open a session on the primary as the database's owner. It accepts the options of psql.
 
-    In a database of an application, even a SELECT can run functions of its owner.
+    Without a database, it is a session of the superuser, whose search_path has only pg_catalog.
 
     \b
         pgha psql app
@@ -57,25 +56,21 @@ def psql(replica: bool, database: str, arguments: Sequence[str], **given: str | 
         pgha psql --replica app < report.sql
         pgha psql --at "yesterday 14:00" app
     """
-    if database.startswith("-"):  # an option of psql, without a database
-        database, arguments = "postgres", (database, *arguments)
+    if arguments and not arguments[0].startswith("-"):
+        arguments = ("-d", *arguments)
     parser = ArgumentParser("pgha psql", add_help=False, allow_abbrev=False)
     # click does not parse the options that follow the database name.
+    parser.add_argument("--superuser", action="store_true", default=superuser)
     for name, value in given.items():
         parser.add_argument(f"--{name.replace('_', '-')}", default=value)
-    past, others = parser.parse_known_args(arguments)
-    if any(value is not None for value in vars(past).values()):
-        target = _past(past.at, past.before, replica)
-        timeline = None if past.timeline is None else TIMELINES(past.timeline)
-        source = own_repository(enter("psql --at"), past.repository, past.as_of, timeline)
-        sys.exit(look.psql(source, target, database, others))
-    cluster = enter("psql")
-    if not re.search(r"^postgres(ql)?://|\b(dbname|user) *=", database):  # no connection string
-        database = dbname(database)
-    login = ("-h", SOCKET_DIR, "-p", str(cluster.postgresql.port), "-d", database)
-    # The history would keep the passwords in statements.
-    words = ["env", "PSQL_HISTORY=/dev/null", "psql", *login, *arguments]
-    sessions.execute(sessions.find_member(cluster, replica), words)
+    own, others = parser.parse_known_args(arguments)
+    chosen = psql_command.parse(others)
+    if any(getattr(own, name) is not None for name in given):
+        target = _past(own.at, own.before, replica)
+        timeline = None if own.timeline is None else TIMELINES(own.timeline)
+        source = own_repository(enter("psql --at"), own.repository, own.as_of, timeline)
+        sys.exit(look.psql(source, target, chosen))
+    login.psql(enter("psql"), replica, own.superuser or "-d" not in dict(chosen), chosen)
 
 
 def _past(at: str | None, before: str | None, replica: bool) -> Target:

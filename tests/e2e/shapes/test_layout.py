@@ -172,7 +172,7 @@ def test_a_failover_is_early_and_stays_in_the_zone(folder: Folder) -> None:
 
 def test_a_restore_to_before_an_accident_keeps_the_layout(folder: Folder) -> None:
     rows = folder.sql("SELECT count(*) FROM written")
-    folder.run("pgha psql app -c CHECKPOINT -c 'DROP TABLE written'")
+    folder.run("pgha psql -c CHECKPOINT && pgha psql app -c 'DROP TABLE written'")
     accident = re.search(r"\d+-\d+-[0-9A-F]{7,}", folder.run("pgha accidents written"))
     assert accident is not None
     folder.run(f"pgha restore --before {accident[0]} --confirm pgha")

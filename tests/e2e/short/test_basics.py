@@ -86,6 +86,22 @@ def test_an_application_stores_nothing_in_postgres_or_template1(port: int) -> No
                 session.execute(statement)
 
 
+def test_psql_is_a_session_of_the_owner_and_leaves_no_statement_on_a_host() -> None:
+    who = "-Atc \"SELECT 'unseen', current_user, session_user, pg_is_in_recovery()\""
+    assert SHOP.run(f"pgha psql app {who}") == "unseen|app|app|f\n"
+    assert SHOP.run(f"pgha psql --replica app {who}") == "unseen|app|app|t\n"
+    assert SHOP.run(f"pgha psql --superuser app {who}") == "unseen|postgres|postgres|f\n"
+    SHOP.run("pgha psql -c 'CREATE ROLE team' -c 'CREATE DATABASE team OWNER team'")
+    assert SHOP.run(f"pgha psql --replica team {who}").startswith("unseen|team|pgha_psql_")
+    SHOP.run("echo 7 | pgha psql team -c 'CREATE TABLE t (n int)' -c '\\copy t from stdin'")
+    assert SHOP.run("pgha psql team -Atc 'TABLE t' -c '\\dt'") == "7\npublic|t|table|team\n"
+    assert "division by zero" in SHOP.refused("pgha psql app -c 'SELECT 1/0'")
+    SHOP.run("pgha psql -v ON_ERROR_STOP=1 -c 'DROP DATABASE team' -c 'DROP ROLE team'")
+    assert "pgha_psql_" not in SHOP.run("pgha psql -c '\\du'")
+    journals = "".join(bed.on(node, "journalctl") for node in SHOP.nodes)
+    assert ("pgha-pipe-" in journals, "unseen" in journals) == (True, False)
+
+
 def test_a_failover_under_load_loses_no_write() -> None:
     old = SHOP.leader()
     steps.wait_for_early_failover(bed.TARGET, [old])

@@ -95,7 +95,9 @@ class Folder:
         return done.stdout
 
     def sql(self, query: str) -> str:
-        return self.run(f'pgha psql app -Atc "{query}"').splitlines()[-1]
+        """Return the last line of a superuser's query in the database app."""
+        psql = "pgha psql --superuser app -c 'SET search_path = public'"
+        return self.run(f'{psql} -Atc "{query}"').splitlines()[-1]
 
     def primary(self) -> str:
         match = re.search(r"(\S+) +[\d.]+ +Leader", self.run("pgha status"))
