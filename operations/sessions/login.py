@@ -58,14 +58,17 @@ DO $$BEGIN FOR attempt IN 1..600 LOOP
     PERFORM pg_sleep(0.1);
 END LOOP; RAISE 'this replica has not replayed the login role within a minute'; END$$
 """
-# Also the roles of killed runs. A role owns something only after SET ROLE NONE.
+# Also the roles of killed runs. A role owns something only after SET ROLE NONE. Its oldest
+# membership is that in the owner.
 DROP_ROLES = """
 SET synchronous_commit = local;
 DO $$DECLARE login regrole; owner regrole; BEGIN
-FOR login, owner IN SELECT member, roleid FROM pg_auth_members JOIN pg_roles r ON r.oid = member
+FOR login, owner IN SELECT DISTINCT ON (member) member, roleid
+    FROM pg_auth_members m JOIN pg_roles r ON r.oid = member
     WHERE rolname = '{role}' OR rolname ~ '^pgha_psql_[0-9a-f]+$' AND rolvaliduntil < now()
+    ORDER BY member, age(m.xmin) DESC
 LOOP BEGIN
-    EXECUTE format('REASSIGN OWNED BY %s TO %s; DROP ROLE %1$s', login, owner);
+    EXECUTE format('REASSIGN OWNED BY %s TO %s; DROP OWNED BY %1$s; DROP ROLE %1$s', login, owner);
 EXCEPTION WHEN dependent_objects_still_exist THEN
     EXECUTE format('ALTER ROLE %s NOLOGIN', login);
 END; END LOOP; END$$
@@ -102,9 +105,11 @@ def unlisted(name: str, script: str, folder: str = SOCKET_DIR) -> Iterator[list[
 
 def _superuser(cluster: Cluster) -> str:
     """Return the commands that override the parameters of all databases, also after \\connect."""
-    query = f"echo {shlex.quote(DEFAULTS)} | {_quiet_psql(cluster, [])} 2>/dev/null"
+    query = f"echo {shlex.quote(DEFAULTS)} | {_quiet_psql(cluster, [])}"
     safe = session.options_in_shell(cluster.postgresql.data_dir)
-    return f'export PGOPTIONS="$({query}) "{safe}" -c client_min_messages=notice"'
+    # With pg_catalog as the search_path, new objects would go there, and pg_dump would omit them.
+    own = "-c search_path= -c client_min_messages=notice"
+    return f'defaults=$({query}) || exit 2; export PGOPTIONS="$defaults "{safe}" {own}"'
 
 
 @contextmanager
@@ -128,8 +133,12 @@ def _owner(cluster: Cluster, name: str, is_replica: bool, options: Options) -> I
             run(name, AWAIT_ROLE.format(role=role))
         yield _login(role, password)
     finally:
-        with suppress(ClusterError):  # as after a failover: the role expires, and is dropped later
-            run(primary, DROP_ROLES.format(role=role))
+        # The session may have dropped its database. If both fail, as after a failover, the role
+        # expires, and is dropped later.
+        for place in (options, [*options, ("-d", "postgres")]):
+            with suppress(ClusterError):
+                _run(_quiet_psql(cluster, place), primary, DROP_ROLES.format(role=role))
+                break
 
 
 def _password(cluster: Cluster, name: str, role: str) -> str | None:
@@ -144,7 +153,9 @@ def _login(role: str, password: str) -> str:
     # \connect with a URL takes its user from PGUSER. From version 16 on, libpq also refuses a login
     # without a password, which is that of the superuser.
     variables = [f"PGUSER={role}", f"PGPASSWORD={password}", "PGREQUIREAUTH=!none"]
-    return shlex.join(["export", *variables])
+    # With other values from the owner, psql could read quoted text of a script as \!.
+    quoting = ["PGOPTIONS=-c standard_conforming_strings=on", "PGCLIENTENCODING=UTF8"]
+    return shlex.join(["export", *variables, *quoting])
 
 
 def _server(cluster: Cluster) -> Options:

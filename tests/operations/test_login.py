@@ -121,6 +121,20 @@ def test_the_role_of_a_killed_run_expires_and_is_dropped(server: Server) -> None
     assert server.sql(STAND_INS) == "0"
 
 
+@pytest.mark.parametrize(
+    "script",
+    ["GRANT ALL ON SCHEMA public TO SESSION_USER", "GRANT readers TO SESSION_USER",
+     "\\c postgres\nDROP DATABASE brief"],
+)  # fmt: skip
+def test_the_role_is_dropped_whatever_the_session_did(server: Server, script: str) -> None:
+    server.sql("CREATE DATABASE brief OWNER team; CREATE ROLE readers ADMIN team")
+    try:
+        answer(server, "brief", stdin=script)
+        assert server.sql(STAND_INS) == "0"
+    finally:
+        server.sql("DROP DATABASE IF EXISTS brief; DROP ROLE readers")
+
+
 def test_a_replica_has_the_same_logins(server: Server) -> None:
     replica = Server(server.home / "replica")
     server.run("pg_basebackup", "-RD", replica.home, "--checkpoint=fast", "--no-sync")
@@ -162,6 +176,46 @@ def test_the_superuser_gets_nothing_of_an_owner(server: Server, arguments: list[
         " current_setting('password_encryption')"
     )
     assert answer(server, *arguments, "-c", query) == "postgres||2001-02-03||scram-sha-256"
+
+
+@pytest.mark.parametrize("what", ["FUNCTION {}f() RETURNS int RETURN 1", "TYPE {}e AS ENUM ()"])
+def test_the_superuser_creates_only_in_a_named_schema(server: Server, what: str) -> None:
+    status, _, errors = pgha(server, "--superuser", "app", "-c", f"CREATE {what.format('')}")
+    assert (status, "no schema has been selected" in errors) == (1, True)
+    answer(server, "--superuser", "app", "-c", f"CREATE {what.format('public.')}")
+
+
+def test_the_superuser_gets_no_session_without_the_servers_parameters(server: Server) -> None:
+    allow = "ALTER DATABASE postgres ALLOW_CONNECTIONS"
+    server.sql(f"{allow} false", database="template1")
+    try:
+        status, output, errors = pgha(server, "--superuser", "hostile", "-c", WHO)
+    finally:
+        server.sql(f"{allow} true", database="template1")
+    assert (status, output, "not currently accepting" in errors) == (2, "", True)
+
+
+def test_an_owner_cannot_make_psql_read_quoted_text_as_a_command(server: Server) -> None:
+    server.sql(
+        "CREATE DATABASE quoting OWNER app; ALTER DATABASE quoting SET client_encoding = SJIS;"
+        " ALTER DATABASE quoting SET standard_conforming_strings = off"
+    )
+    query = "SELECT 'a\\', ' \\echo ran', length('€')"
+    assert answer(server, "quoting", "-c", query) == "a\\| \\echo ran|1"
+    assert answer(server, "quoting", stdin=query) == "a\\| \\echo ran|1"
+    # A function of the owner can do this.
+    change = "SET standard_conforming_strings = off"
+    assert pgha(server, "quoting", "-qc", change, "-c", query)[:2] == (1, "")
+
+
+@pytest.mark.parametrize(
+    "database",
+    ["dbname=app password = hidden", "postgresql://app:hidden@/app",
+     "postgresql:///app?password=hidden"],
+)  # fmt: skip
+def test_a_password_in_a_connection_string_is_refused(server: Server, database: str) -> None:
+    status, output, errors = pgha(server, database, "-c", WHO)
+    assert (status, output, "process list" in errors, "hidden" in errors) == (1, "", True, False)
 
 
 def test_no_tripwire_fires_for_the_owner_or_for_the_manuals_query(server: Server) -> None:
@@ -217,6 +271,17 @@ SAME = {
     "a wrong command": (["-c", "\\nothing"], ""),
     "COPY": ([*TEMP, "-c", "COPY t\nFROM stdin -- a\n(FORMAT csv);", "-c", "TABLE t"], '"a"\nb\n'),
     "copy": ([*TEMP, "-c", "\\copy t from stdin", "-c", "TABLE t"], "a\n\\.\nSELECT 1;\n"),
+    "COPY after a comment": (
+        [*TEMP, "-c", "-- to t\n/* b */ COPY t /* c */ FROM STDIN (NULL '\\N')", "-c", "TABLE t"],
+        "a\n",
+    ),
+    "a command in SQL": (["-c", "SELECT 1 \\echo ran"], ""),
+    "a command after a space": (["-c", " \\echo ran"], ""),
+    "a command in COPY": ([*TEMP, "-c", "COPY t FROM STDIN\n\\echo ran"], ""),
+    "one request with a backslash": (
+        [*TEMP, "-c", "INSERT INTO t VALUES ('\\'); SELECT 1/0", "-c", "TABLE t"], "",
+    ),
+    "a backslash in COPY TO": (["-c", "COPY (SELECT 'é', 2) TO STDOUT (DELIMITER E'\\t')"], ""),
     "a failed COPY": (["-c", "COPY missing FROM STDIN"], "SELECT 1;\n"),
     "copy in lines": (["-c", "\\copy (SELECT 'copy from stdin',\n2) TO STDOUT"], ""),
     "-f": (["-c", "SELECT 1", "-f", "-", "-c", "SELECT 3"], "SELECT 1/0; SELECT 2"),
@@ -242,6 +307,15 @@ def test_status_and_output_are_those_of_psql(server: Server, arguments, stdin: s
 def test_rows_for_a_later_statement_are_refused_and_not_lost(server: Server) -> None:
     status, _, errors = pgha(server, "app", "-c", "TRUNCATE t; COPY t FROM STDIN", stdin="a\n")
     assert (status, "a -c of its own" in errors) == (1, True)
+
+
+@pytest.mark.parametrize(
+    "text", ["COPY t FROM '{}' WHERE a IS DISTINCT FROM stdin", "COPY (SELECT FROM stdin) TO '{}'"]
+)
+def test_copy_in_sql_opens_no_file_through_psql(server: Server, text: str) -> None:
+    file = server.home / "copied"
+    status, _, errors = pgha(server, "app", "-c", text.format(file))
+    assert (status, "a -c of its own" in errors, file.exists()) == (1, True, False)
 
 
 def test_a_terminal_gets_a_prompt_and_can_cancel_a_query(server: Server) -> None:

@@ -48,7 +48,7 @@ PASSED_ON = {"ignore_unknown_options": True, "allow_interspersed_args": False}
 def psql(replica: bool, superuser: bool, arguments: Sequence[str], **given: str | None) -> None:
     """Open a session on the primary as the database's owner. It accepts the options of psql.
 
-    Without a database, it is a session of the superuser, whose search_path has only pg_catalog.
+    Without a database, it is a session of the superuser, whose search_path is empty.
 
     \b
         pgha psql app

@@ -26,12 +26,13 @@ LONG = {
 }  # fmt: skip
 # Comments, strings and quoted names. Plain names can contain $ and end in E.
 QUOTED = re.compile(
-    r"""--[^\n\r]*|/\*(?:/\*.*?\*/|.)*?\*/|[eE]'(?:\\.|''|[^'])*'|'[^']*'|"[^"]*"|"""
-    r"(\$(?:[^\W\d]\w*)?\$).*?\1|(?P<name>\w[\w$]*)",
+    r"(?P<comment>--[^\n\r]*|/\*(?:/\*.*?\*/|.)*?\*/)|[eE]'(?:\\.|''|[^'\\])*'|'[^']*'|"
+    r'"[^"]*"|(?P<tag>\$(?:[^\W\d]\w*)?\$).*?(?P=tag)|(?P<name>\w[\w$]*)',
     re.DOTALL,
 )
 # These hold no secret. On its command line, psql refuses a wrong value before it runs anything.
 SWITCHES = ("ON_ERROR_STOP=", "AUTOCOMMIT=", "PROMPT1=")
+PASSWORD = re.compile(r"password\s*=|://[^/@]*:[^/@]+@")
 
 
 def parse(arguments: Sequence[str]) -> Options:
@@ -41,7 +42,13 @@ def parse(arguments: Sequence[str]) -> Options:
     except GetoptError as error:
         raise ClusterError(f"psql: {error}", "Its options are in `pgha psql -?`.") from None
     short = {f"--{name.rstrip('=')}": letter for name, letter in LONG.items()}
-    return [*(("-U", user) for user in others[:1]), *((short.get(n, n), v) for n, v in options)]
+    chosen = [*(("-U", user) for user in others[:1]), *((short.get(n, n), v) for n, v in options)]
+    if any(name in ("-d", "-U") and PASSWORD.search(value) for name, value in chosen):
+        raise ClusterError(
+            "cannot use a password in a connection string: the host's process list would show it",
+            "Leave it out. The owner needs none, and psql prompts for that of another role.",
+        )
+    return chosen
 
 
 def words(options: Options) -> list[str]:
@@ -76,19 +83,28 @@ def script(options: Options) -> str:
 
 def _as_file(command: str) -> str:
     """Return a file that does what the text of -c does."""
-    bare = QUOTED.sub(lambda match: match["name"] or "?" * len(match[0]), command)
+    bare = QUOTED.sub(lambda m: m["name"] or (" " if m["comment"] else "?") * len(m[0]), command)
+    pairs = list(zip(command, bare, strict=True))
     # In a file, stdin is the rest of that file. Only \copy can read psql's own input.
-    if copy := re.search(r"\bcopy\b[^;]*\bfrom\s+(stdin)\b", bare, re.IGNORECASE):
-        if bare[: copy.start()].strip().strip("\\"):
+    if copy := re.search(r"(?i)\bcopy\b([^;]*)\bfrom\s+stdin\b", bare):
+        text = "".join(" " if kind == " " else character for character, kind in pairs)
+        table, rest = text[copy.start(1) : copy.end(1)], text[copy.end() :]
+        # After another FROM or TO, \copy could find a file or a program, and open it as postgres.
+        is_unclear = command[0] != "\\" and re.search(r"(?i)\b(from|to)[\s.,()]", f"{table} {rest}")
+        if is_unclear or bare[: copy.start()].strip() not in ("", "\\"):
             raise ClusterError(
-                "cannot run COPY FROM STDIN after other text in the same -c",
-                "Give it a -c of its own. With -1, all of them are one transaction.",
+                "cannot run COPY FROM STDIN after other text, or with another FROM or TO",
+                "Give it a -c of its own, with \\copy. With -1, all of them are one transaction.",
             )
-        command = f"\\{command[copy.start() : copy.start(1)]}p{command[copy.start(1) :]}"
+        command = f"\\copy {table} from pstdin {rest}"
     if command.startswith("\\"):
         return command.replace("\n", "\r")  # only \n ends a command of psql
+    if "\\" in command:
+        # psql would run \! outside of quotes, and an owner's parameters can change where those end.
+        # Other text avoids this query, which would fail before ROLLBACK or break SET TRANSACTION.
+        data = f"pg_catalog.decode('{command.encode(errors='surrogateescape').hex()}', 'hex')"
+        return f"SELECT pg_catalog.convert_from({data}, 'UTF8') \\gexec"
     # The text stays one request, and thus one transaction, and psql replaces no :name in it.
-    pairs = zip(command, bare, strict=True)
     return "".join(f"\\{character}" if kind in ";:" else character for character, kind in pairs)
 
 
