@@ -225,11 +225,12 @@ SELECT json_build_object(
 
 
 class ImportRoles(Query[list[str] | None]):
-    """Return the roles that unfinished imports use for their way back."""
+    """Return the roles that unfinished imports use for their way back and their subscription."""
 
     # The last result counts. Before the first import, the table does not exist.
     query = f"""
-SELECT '[]'; SELECT to_json(ARRAY(SELECT state->>'name' FROM {IMPORTS}))
+SELECT '[]'; SELECT to_json(ARRAY(
+    SELECT state->>'name' || suffix FROM {IMPORTS}, unnest(ARRAY['', '_owner']) suffix))
 """  # noqa: S608
 
 

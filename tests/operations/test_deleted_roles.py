@@ -292,7 +292,7 @@ def test_the_owner_of_an_enabled_subscription_is_refused(server: Server) -> None
 def test_the_roles_of_imports_are_read_from_their_table(server: Server) -> None:
     assert ask(server, ImportRoles) == []
     server.sql(f"""{CREATE_TABLE}; INSERT INTO {TABLE} VALUES ('shop', '{{"name": "a"}}')""")
-    assert ask(server, ImportRoles) == ["a"]
+    assert ask(server, ImportRoles) == ["a", "a_owner"]
 
 
 @needs_postgres

@@ -4,6 +4,7 @@ from typing import cast
 
 import pytest
 
+from pgha.model.errors import ClusterError
 from pgha.model.settings.databases import Database, Schema
 from pgha.operations.sessions.importing import access, definitions, script, trial
 from pgha.operations.sessions.importing.catalog import Protected, Server
@@ -116,3 +117,18 @@ def test_only_a_deploy_may_change_owners_and_privileges(copy: Protected, expecte
     source = cast(Server, {"owner": "postgres", "version": 16})
     database = Database(owner="shop", schemas={"public": Schema(read=("reporting",))})
     assert "".join(access.of_objects([table("postgres")], [copy], source, database)) == expected
+
+
+@pytest.mark.parametrize("quote", ["'", '"', "$$", "$_$"])
+def test_a_heading_in_quotes_is_part_of_its_object(quote: str) -> None:
+    heading = "\n--\n-- Name: x; Type: EXTENSION; Schema: -; Owner: postgres\n--\n"
+    entries = script.parse(DUMP.replace("a integer", f"a integer DEFAULT {quote}{heading}{quote}"))
+    assert [(entry.kind, entry.owner) for entry in entries[1:-1]] == [
+        ("ACL", "shop"),
+        ("TABLE", "shop"),
+    ]
+
+
+def test_a_name_cannot_pass_for_the_kind_of_its_object() -> None:
+    with pytest.raises(ClusterError, match="cannot tell the kind"):
+        script.parse(DUMP.replace("Schema: s;", "Schema: s; Type: COMMENT; Schema: -;"))

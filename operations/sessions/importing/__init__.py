@@ -6,6 +6,7 @@ sides through psql on the primary, so only the database hosts have to reach the 
     actions.py         what each form of the command does
     start.py           lists the obstacles, and creates roles, database and schema
     trial.py           creates the schema as a test, and rolls it back
+    owners.py          runs the database's code with the rights of its owners
     dump.py            copies the data at once, or
     subscription.py    copies it and keeps following the source
     status.py          shows the lag and the differences

@@ -6,6 +6,7 @@ from itertools import groupby
 from pgha.model.databases.privileges import READ, WRITE
 from pgha.model.settings import databases as declared
 from pgha.model.settings.databases import RESERVED_ROLES, Database
+from pgha.model.sql import IMPORT_PREFIX
 from pgha.model.text import some
 from pgha.operations.sessions.importing import catalog
 from pgha.operations.sessions.importing.catalog import Protected, Role, Server
@@ -68,7 +69,7 @@ def of_objects(
             exempt = owners[name] if len(owners[name]) > 1 else set()
         for role, privilege in item["privileges"]:
             is_unknown = server["version"] < 17 and "MAINTAIN" in privilege
-            is_exempt = exempt & {role, heirs.of(role, item)}
+            is_exempt = exempt & {role, heirs.of(role, item)} or role.startswith(IMPORT_PREFIX)
             if not (is_unknown or is_exempt or _is_declared(item, role, privilege, database)):
                 yield name, heirs.of(role, item), privilege
 

@@ -8,7 +8,6 @@ import click
 
 from pgha.model.cluster import Cluster
 from pgha.model.errors import ClusterError
-from pgha.model.postgres import session
 from pgha.model.text import some
 from pgha.operations import sessions
 from pgha.operations.sessions.importing import (
@@ -22,7 +21,6 @@ from pgha.operations.sessions.importing import (
 )
 from pgha.operations.sessions.importing.move import END_FORMER, Move, Primary, State
 from pgha.operations.sessions.psql import SessionError, Tools
-from pgha.operations.util.screen import tell, warn
 
 DIFFERENT = 3  # as for `pgha drift`
 
@@ -36,15 +34,6 @@ def primary_of(cluster: Cluster) -> Primary:
         )
     node = sessions.primary()
     return Primary(cluster, Tools(node.name, node.platform.postgresql_bin))
-
-
-def warn_of_code(asks: bool) -> None:
-    """Warn before a step that creates or reads tables; even a preview creates them."""
-    text = session.warning("An import")
-    if asks:
-        warn(text)
-    else:
-        tell(f"Warning: {text}.")
 
 
 def login(source: str) -> dict[str, str]:

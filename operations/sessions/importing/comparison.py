@@ -1,6 +1,7 @@
 """Compare both sides: their schemas, and the rows and a checksum of each table."""
 
 import json
+import shlex
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -19,6 +20,13 @@ HELD_SECONDS, TRIES = 1, 5
 IF_FROZEN = "SET LOCAL idle_in_transaction_session_timeout = '5s'"
 LAG_SECONDS = 10
 LARGE_OBJECTS = Relation("pg_catalog", "pg_largeobject_metadata")
+# Both run on the primary. They print the number of lines and their checksum, in any order.
+PYTHON = 'PYTHONHASHSEED=0 "$(command -v python3 || echo python3.12)"'
+SUM = (
+    "import itertools, sys; lines = itertools.count();"
+    " total = sum(hash(line) for line, _ in zip(sys.stdin.buffer, lines));"
+    " print([next(lines), total])"
+)
 
 
 @dataclass(frozen=True)
@@ -44,18 +52,16 @@ def schemas(move: Move) -> tuple[Schemas, list[str]]:
         return both, [*both.differences(), *access.differences(move)]
 
 
-def checksum(table: Relation, as_utf8: bool = False) -> str:
-    """Return the query for the number of rows and their checksum, whatever their order is."""
+def checksum(table: Relation, encoding: str) -> str:
+    """Return the command of psql that prints the number of rows and their checksum.
+
+    A query would run code of the table's owner while it is planned, such as that of an index.
+    """
     columns = ", ".join(map(name_of, table.columns))
+    rows = f"{table.sql} ({columns})" if columns else table.sql
     if table == LARGE_OBJECTS:
-        columns = "oid, sha256(lo_get(oid))"
-    text = f"ROW({columns})::text"
-    if as_utf8:
-        text = f"encode(convert_to({text}, 'UTF8'), 'hex')"
-    return (
-        f'SELECT jsonb_build_array(count(*), sum(hashtextextended({text} COLLATE "C", 0)))'
-        f" FROM ONLY {table.sql}"
-    )
+        rows = f"(SELECT oid, sha256(lo_get(oid)) FROM {table.sql})"
+    return f"COPY {rows} TO STDOUT (ENCODING '{encoding}') \\g |{PYTHON} -Sc {shlex.quote(SUM)}\n"
 
 
 class Comparison:
@@ -65,13 +71,13 @@ class Comparison:
         self.writer, self.follower = writer, follower
         self._sessions = writer.session, follower.session
         encodings = {s.value("SELECT getdatabaseencoding()") for s in self._sessions}
-        self._as_utf8 = len(encodings) > 1
+        self._encoding = "UTF8" if len(encodings) > 1 else encodings.pop()
 
     def table(self, table: Relation, is_exact: bool = True) -> Result:
         """Compare a table as both sessions see it now."""
         began = time.monotonic()
         for session in self._sessions:
-            session.send(checksum(table, self._as_utf8))
+            session.send(checksum(table, self._encoding))
         first, second = (json.loads(session.receive()) for session in self._sessions)
         seconds = time.monotonic() - began
         return Result(table, (first[0], second[0]), first == second, is_exact, seconds)

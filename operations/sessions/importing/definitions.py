@@ -10,7 +10,8 @@ from pgha.operations.sessions.importing.move import Move
 from pgha.operations.sessions.importing.script import Entry
 
 Definitions = dict[str, tuple[str, ...]]
-OPTIONS = ("--schema-only", "--no-owner", "--no-privileges")
+# With owners and privileges, which access.py compares: they confine the code of a restored schema.
+OPTIONS = ("--schema-only",)
 # Since PostgreSQL 18, these constraints have names, which an older side cannot have.
 NOT_NULL_NAME = re.compile(r'CONSTRAINT (?:(?:"[^"]*")+|\S+) (?=NOT NULL)')
 WIDTH = 80
@@ -58,7 +59,8 @@ def of(entries: Iterable[Entry]) -> Definitions:
     """Return the lines that define each object."""
     definitions: Definitions = {}
     for entry in filter(_is_compared, entries):
-        lines = script.HEADING.sub("", entry.sql, count=1).strip().splitlines()
+        sql = script.OWNED.sub("", script.HEADING.sub("", entry.sql, count=1))
+        lines = sql.strip().splitlines()
         if entry.kind in ("TABLE", "FOREIGN TABLE"):  # a subscription finds columns by their names
             lines = sorted(NOT_NULL_NAME.sub("", line).rstrip(",") for line in lines if line)
         elif entry.kind == "USER MAPPING":  # it has a password, which only some users can read
@@ -71,7 +73,8 @@ def _is_compared(entry: Entry) -> bool:
     """Return False for what follows the version of PostgreSQL, or of an extension."""
     if entry.kind == "COMMENT":
         return not (entry.name.startswith("EXTENSION ") or entry.name == "SCHEMA public")
-    return bool(entry.kind) and (entry.kind, entry.name) != ("SCHEMA", "public")
+    is_public = (entry.kind, entry.name) == ("SCHEMA", "public")
+    return entry.kind not in ("", "ACL", "DEFAULT ACL") and not is_public
 
 
 def describe(name: str, source: Sequence[str] | None, copy: Sequence[str] | None) -> str:

@@ -4,7 +4,7 @@ import click
 
 from pgha.model.errors import ClusterError
 from pgha.model.text import some
-from pgha.operations.sessions.importing import catalog, comparison, schema, settings, start
+from pgha.operations.sessions.importing import catalog, comparison, owners, schema, settings, start
 from pgha.operations.sessions.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
 from pgha.operations.sessions.importing.move import Move
 from pgha.operations.util.screen import show, step
@@ -14,6 +14,8 @@ def copy(move: Move) -> bool:
     """Copy and compare the database; return False if the source has changed meanwhile."""
     source = move.source.session
     server = catalog.server(source)
+    # This schema exists from the first transaction of the copy to its last one.
+    unfinished = move.state.name
     is_new = not (
         move.primary.has_database(move.state.database) and catalog.has_objects(move.copy.session)
     )
@@ -21,9 +23,14 @@ def copy(move: Move) -> bool:
         start.create_database(move)
     # pg_dump and the comparison see the same rows, even if the source is in use.
     source.run(SNAPSHOT)
-    if is_new:
+    owners.require_safe(move)
+    if is_new or move.copy.session.value(f"SELECT to_regnamespace('{unfinished}')"):
+        snapshot = source.value("SELECT pg_export_snapshot()")
         with step("copy the database"):
-            schema.restore(move, source.value("SELECT pg_export_snapshot()"))
+            if is_new:
+                mark = f"CREATE SCHEMA IF NOT EXISTS {unfinished}"
+                schema.restore(move, f"--snapshot={snapshot}", "--section=pre-data", end=mark)
+            schema.fill(move, snapshot, end=f"DROP SCHEMA {unfinished};")
     start.give_to_owner(move)
     with step("analyze"):
         move.copy.session.run("ANALYZE")

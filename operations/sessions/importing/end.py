@@ -4,7 +4,7 @@ import click
 
 from pgha.model.errors import ClusterError
 from pgha.model.sql import name_of
-from pgha.operations.sessions.importing import fence, replication, schema
+from pgha.operations.sessions.importing import fence, owners, replication, schema
 from pgha.operations.sessions.importing.move import END_FORMER, EXEMPTIONS, Move
 from pgha.operations.sessions.psql import SessionError
 from pgha.operations.util import manual
@@ -30,6 +30,7 @@ def finish(move: Move) -> None:
     with step("clean up the cluster"):
         replication.unpublish(cluster)
         fence.remove(cluster)
+        owners.drop_role(cluster.session, owners.role_of(state.name))
         reset = f"ALTER ROLE postgres IN DATABASE {name_of(state.database)} RESET"
         cluster.session.run(";".join(f"{reset} {name}" for name in EXEMPTIONS))
         _forget(move)
@@ -88,11 +89,12 @@ def _clean_source(move: Move) -> None:
         replication.unsubscribe(move.source)
         replication.unpublish(move.source)
         fence.remove(move.source)
+        owners.drop_role(move.source.session, owners.role_of(move.state.name))
 
 
 def _forget(move: Move) -> None:
     name, session = move.state.name, move.primary.session
-    if session.value(f"SELECT to_regrole('{name}')"):
-        session.run(f"DROP OWNED BY {name}; DROP ROLE {name}")
+    for role in (name, owners.role_of(name)):
+        owners.drop_role(session, role)
     session.run(schema.DROP_ABANDONED)
     move.primary.forget(move.state)

@@ -25,6 +25,8 @@ CREATE TABLE IF NOT EXISTS {TABLE} (database text PRIMARY KEY, state jsonb NOT N
 AS_SUPERUSER = (*LOG_NOTHING, "SET pgaudit.log = none;")
 # Parameters of postgres in the copy. The workers of a subscription have no options of a connection.
 EXEMPTIONS = {name: value for name, value in GROUPS["limits"].items() if value}
+# An owner's code can leave a temporary domain, which would otherwise hide a type such as text.
+NO_TEMPORARY_NAMES = "SET search_path = pg_catalog, pg_temp;"
 # The sessions of a run that was killed may still be at work.
 END_FORMER = (
     "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
@@ -150,7 +152,7 @@ class Move:
         self.login = {**address.without_password(state.source), "application_name": application}
         conninfo = address.conninfo(self.login, address.NO_LIMITS)
         excluded = (  # variables of psql, for the queries in templates/import
-            f"SELECT {array(state.excluded_schemas)} AS schemas,"
+            f"{NO_TEMPORARY_NAMES} SELECT {array(state.excluded_schemas)} AS schemas,"
             f" {array(state.excluded_extensions)} AS extensions \\gset excluded_\n"
         )
         self.source = Side(

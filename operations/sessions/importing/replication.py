@@ -4,9 +4,10 @@ import json
 from collections.abc import Mapping
 
 from pgha.model.errors import ClusterError
+from pgha.model.postgres.session import SINCE
 from pgha.model.sql import literal
-from pgha.operations.sessions.importing import address, catalog, obstacles
-from pgha.operations.sessions.importing.move import Side
+from pgha.operations.sessions.importing import address, catalog, obstacles, owners
+from pgha.operations.sessions.importing.move import EXEMPTIONS, Side
 from pgha.operations.sessions.psql import Session
 from pgha.operations.util.wait import within
 
@@ -80,9 +81,6 @@ def subscribe(side: Side, login: Mapping[str, str], copies: bool) -> None:
     if side.session.value("SELECT current_setting('server_version_num')::int >= 160000"):
         # `has_applied` relies on transactions that arrive one after the other.
         options += ", streaming = off"
-        # The policies would apply to the owner of the table, who applies the changes otherwise.
-        if any(table.forces_policies for table in catalog.relations(side.session)):
-            options += ", run_as_owner = true"
     side.session.run_secret(
         f"CREATE SUBSCRIPTION {side.name} CONNECTION {literal(address.conninfo(login))}"
         f" PUBLICATION {side.name} WITH ({options})"
@@ -94,7 +92,33 @@ def is_subscribed(side: Side) -> bool:
     return bool(side.session.value(query))
 
 
+def _confine(side: Side) -> None:
+    """Let the subscription apply changes with the rights of the tables' owners.
+
+    It changes to the owner of each table, unless PostgreSQL is older than 16, or policies apply to
+    that owner. Then it runs as its own owner, so a superuser gives it to a role with fewer rights.
+    """
+    server, tables = catalog.server(side.session), catalog.replicated_tables(side.session)
+    is_old, role = server["version"] < 16, owners.role_of(side.name)
+    can_change = not (is_old or any(table.forces_policies for table in tables))
+    alter = f"ALTER SUBSCRIPTION {side.name}"
+    statements = [] if is_old else [f"{alter} SET (run_as_owner = {not can_change})"]
+    if can_change:
+        statements.append(f"{alter} OWNER TO CURRENT_USER")
+    elif server["user"] in side.session.value(owners.SUPERUSERS):
+        limits = [name for name in EXEMPTIONS if server["version"] >= SINCE.get(name, 0)]
+        statements += [
+            # Before PostgreSQL 16, only a superuser can get a subscription.
+            owners.create_role(side, tables, "SUPERUSER BYPASSRLS"),
+            *([] if is_old else [f"{alter} SET (password_required = false)"]),
+            f"{alter} OWNER TO {role}; ALTER ROLE {role} NOSUPERUSER",
+            *(f"ALTER ROLE {role} SET {name} = {literal(EXEMPTIONS[name])}" for name in limits),
+        ]
+    side.session.run(";".join(["BEGIN", *statements, "COMMIT"]))
+
+
 def enable(side: Side) -> None:
+    _confine(side)
     side.session.run(f"ALTER SUBSCRIPTION {side.name} ENABLE")
 
 

@@ -1,17 +1,21 @@
 """Read a schema with pg_dump, and create it in the cluster."""
 
 import re
+import secrets
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
+from pgha.model.postgres import session
+from pgha.model.secrets.scram import verifier
 from pgha.model.sql import IMPORT_PREFIX, array, name_of
-from pgha.operations.sessions.importing import address, locales, script
-from pgha.operations.sessions.importing.catalog import Locale
+from pgha.operations.sessions.importing import address, catalog, locales, owners, script
+from pgha.operations.sessions.importing.catalog import Locale, Relation
 from pgha.operations.sessions.importing.move import AS_SUPERUSER, Move, Primary
 from pgha.operations.sessions.importing.script import Entry, Failure
 from pgha.operations.sessions.psql import encoded
 
+FAILED = "could not copy the source"
 TEMPORARY = f"{IMPORT_PREFIX}trial_"
 # The name of a temporary database ends with the process of the run that uses it.
 DROP_ABANDONED = rf"""
@@ -21,7 +25,7 @@ WHERE datname ~ '^{TEMPORARY}\d+$' AND datname NOT IN (
 """
 START = Entry(
     "SET client_encoding = UTF8; SET search_path = pg_catalog; SET client_min_messages = error;"
-    f" {' '.join(AS_SUPERUSER)}"
+    f" {' '.join(AS_SUPERUSER)}\n{catalog.query('as_owner')}"
 )
 # A deploy may have created extensions and schemas in the empty copy. The dump would skip these
 # extensions, also if the source has them in another schema, and fail to create these schemas.
@@ -41,7 +45,8 @@ def of_source(move: Move, *options: str) -> list[Entry]:
 
     + options: of pg_dump
     """
-    return _read(move, "the source", address.conninfo(move.login), options)
+    plain = f"{address.FOR_COPIES} -c quote_all_identifiers=off"  # as_owner.sql looks for names
+    return _read(move, "the source", address.conninfo(move.login, plain), options)
 
 
 def in_cluster(move: Move, database: str, *options: str) -> list[Entry]:
@@ -68,10 +73,11 @@ def _pg_dump(move: Move, conninfo: str, *options: str) -> str:
     )  # fmt: skip
 
 
-def _psql(move: Move, database: str, on_error: str) -> str:
+def _psql(move: Move, database: str, on_error: str, **login: str) -> str:
+    conninfo = f"{move.primary.conninfo(database, move.application)} {session.conninfo(login)}"
     return move.primary.tools.command(
         "psql", "-Xq", "-v", f"ON_ERROR_{on_error}=on", "-v", "VERBOSITY=verbose",
-        "-o", "/dev/null", "-f", "-", "-d", move.primary.conninfo(database, move.application),
+        "-o", "/dev/null", "-f", "-", "-d", conninfo,
     )  # fmt: skip
 
 
@@ -82,34 +88,71 @@ def begin(entries: Sequence[Entry]) -> Entry:
     return Entry(f"BEGIN; {MAKE_ROOM.format(extensions=elsewhere, schemas=schemas)}")
 
 
-def restore(move: Move, snapshot: str = "") -> None:
+def restore(move: Move, *options: str, end: str = "") -> None:
     """Create the schema in the copy. It is one transaction, so an interruption leaves nothing.
 
-    + snapshot: also copy the rows that this snapshot of the source sees
+    + end: its last statement
     """
-    if snapshot:
-        at = f"--snapshot={snapshot}"
-        before, after = (of_source(move, at, f"--section={s}-data") for s in ("pre", "post"))
-        dump = _pg_dump(move, address.conninfo(move.login), at, "--section=data")
-        rows = f"{dump} | sed -E {shlex.quote(WITHOUT_COMMITS)}"
-    else:
-        before, rows, after = of_source(move, "--schema-only"), "true", []
-    first = script.text([START, begin(before), *before])
+    entries = [*owners.with_early_privileges(of_source(move, *options))]
+    sql = script.text([START, begin(entries), *owners.confined(entries), Entry(f"{end}; COMMIT;")])
+    move.primary.tools.run(FAILED, _psql(move, move.state.database, "STOP"), stdin=sql)
+
+
+def fill(move: Move, snapshot: str, end: str) -> None:
+    """Copy the rows that a snapshot of the source sees, then create the indexes and the rest.
+
+    + end: the last statement of the last transaction
+    """
+    at, strong = f"--snapshot={snapshot}", owners.powerful(move.primary.session)
+    relations = catalog.relations(move.copy.session)
+    tables = [table for table in relations if table.kind == "r" and table.owner not in strong]
+    for owner in sorted({table.owner for table in tables}):
+        _fill_as(move, at, [table for table in tables if table.owner == owner])
+    after = [*owners.confined(of_source(move, at, "--section=post-data")), Entry(end)]
+    psql, rest = _psql(move, move.state.database, "STOP"), _filter("exclude table_data", tables)
+    _pipe(move, at, rest, psql, f"{START.sql} BEGIN;", script.text(after))
+
+
+def _fill_as(move: Move, at: str, tables: Sequence[Relation]) -> None:
+    """Fill an owner's tables in a login with its rights. The owner itself may have no password."""
+    copy, role, password = move.copy, owners.role_of(move.state.name), secrets.token_hex()
+    owners.drop_role(copy.session, role)
+    copy.session.run_secret(owners.create_role(copy, tables, f"PASSWORD '{verifier(password)}'"))
+    limits = session.options(move.primary.cluster.postgresql.version, "limits", "formats")
+    psql = _psql(move, move.state.database, "STOP", user=role, options=limits)
+    emptied = "".join(f"TRUNCATE ONLY {table.sql};" for table in tables)  # after an interruption
+    first = f"SET client_encoding = UTF8; BEGIN; {emptied}"
+    _pipe(move, at, _filter("include table", tables), psql, first, password=password)
+    owners.drop_role(copy.session, role)
+
+
+def _filter(command: str, tables: Sequence[Relation]) -> str:
+    names = (table.sql.replace("\\", "\\\\").replace("\n", "\\n") for table in tables)
+    return "".join(f"{command} {name}\n" for name in names)
+
+
+def _pipe(
+    move: Move, at: str, chosen: str, psql: str, first: str, last: str = "", password: str = ""
+) -> None:
+    """Send psql some rows of the source, between two scripts. `chosen` is a filter of pg_dump."""
+    dump = _pg_dump(move, address.conninfo(move.login), at, "--section=data", "--filter=-")
+    first += "\n"
+    rows = f"head -c {len(encoded(chosen))} | {dump} | sed -E {shlex.quote(WITHOUT_COMMITS)}"
     # The rows stay on the host. psql gets the COMMIT only if all of them have arrived.
     parts = f"head -c {len(encoded(first))} && {rows} && cat"
-    move.primary.tools.run(
-        "could not copy the source", f"{{ {parts}; }} | {_psql(move, move.state.database, 'STOP')}",
-        move.password, first + script.text([*after, Entry("COMMIT;")]),
-    )  # fmt: skip
+    command = f"read -r own && {{ {parts}; }} | PGPASSWORD=$own {psql}"
+    stdin = f"{password}\n{first}{chosen}{last}COMMIT;\n"
+    move.primary.tools.run(FAILED, command, move.password, stdin)
 
 
 def attempt(move: Move, database: str, entries: Sequence[Entry]) -> list[Failure]:
     """Run all entries in a database of the cluster, and return those that have failed."""
-    entries = [START, *entries]
+    entries = [START, *owners.with_early_privileges(entries)]
     # Errors go to stdout for the result, and to stderr in case psql itself fails.
     psql = f"errors=$({_psql(move, database, 'ROLLBACK')} 2>&1)"
     command = f'{psql} && echo "$errors" || {{ tail -n 5 <<<"$errors" >&2; exit 1; }}'
-    output = move.primary.tools.run("the cluster", command, stdin=script.text(entries))
+    sql = script.text(owners.confined(entries))
+    output = move.primary.tools.run("the cluster", command, stdin=sql)
     return [*script.failures(entries, output)]
 
 

@@ -17,6 +17,7 @@ from pgha.operations.sessions.importing import (
     fence,
     locales,
     obstacles,
+    owners,
     roles,
     trial,
 )
@@ -40,6 +41,7 @@ def announce(move: Move, is_preview: bool) -> None:
     )
     verdict = trial.Verdict({}, [])
     if not any(obstacles.of_the_schema(survey)):
+        owners.require_safe(move)
         with step("try the schema"):
             verdict = trial.run(move, survey)
     show("Left out:", _left_out(state, verdict.left_out))

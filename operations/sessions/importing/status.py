@@ -10,6 +10,7 @@ from pgha.operations.sessions.importing import (
     catalog,
     comparison,
     fence,
+    owners,
     replication,
     subscription,
 )
@@ -33,6 +34,7 @@ def show_status(move: Move) -> bool:
     if not move.is_replicating:
         _line("way back", "none: the source receives no changes")
         return True
+    owners.require_safe(move)
     return _show_replication(move) and _show_comparison(move)
 
 

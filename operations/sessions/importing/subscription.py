@@ -14,6 +14,7 @@ from pgha.operations.sessions.importing import (
     address,
     catalog,
     fence,
+    owners,
     replication,
     schema,
     settings,
@@ -35,9 +36,11 @@ def copy(move: Move) -> None:
     exists = move.primary.has_database(cluster.database)
     is_new = not (move.state.is_switched or (exists and replication.is_subscribed(cluster)))
     if is_new:
+        owners.require_safe(move)
         _subscribe(move, exists)
     switch.settle(move)
     if move.is_replicating and not is_new:
+        owners.require_safe(move, way_back=move.state.is_switched)
         switch.require_same_schemas(move)
         fence.install(move.follower)
         replication.publish(move.writer)
@@ -63,7 +66,7 @@ def _subscribe(move: Move, exists: bool) -> None:
     if not (exists and catalog.has_objects(cluster.session)):
         start.create_database(move)
         with step("copy the schema"):
-            schema.restore(move)
+            schema.restore(move, "--schema-only")
     start.give_to_owner(move)
     with step("subscribe") as progress:
         fence.install(cluster)

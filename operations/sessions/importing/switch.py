@@ -24,6 +24,7 @@ from pgha.operations.sessions.importing import (
     comparison,
     fence,
     obstacles,
+    owners,
     replication,
     start,
 )
@@ -56,6 +57,7 @@ def switch(move: Move, way_back: bool) -> None:
     + way_back: the old side receives the changes afterwards
     """
     old, new = move.writer, move.follower
+    owners.require_safe(move, way_back and new is move.copy)
     schemas = _require_complete(move)
     server = catalog.server(old.session)
     if way_back and new is move.copy:

@@ -27,10 +27,12 @@ HEADING = "Move in"
 @click.option("--back", is_flag=True, help="Stop writes in the cluster, and open the source again.")
 @click.option("--finish", is_flag=True, help="End the import after the switch.")
 @click.option("--cancel", is_flag=True, help="End the import before the switch, and drop the copy.")
+@options("anyway")
 @YES
 def import_database(
     source: str | None, database: str | None, preview: bool, dump: bool, no_way_back: bool,
-    exclude_schema: tuple[str, ...], exclude_extension: tuple[str, ...], yes: bool, **steps: bool,
+    exclude_schema: tuple[str, ...], exclude_extension: tuple[str, ...], yes: bool,
+    anyway: str | None, **steps: bool,
 ) -> None:  # fmt: skip
     """Move a database from another PostgreSQL into the cluster.
 
@@ -52,11 +54,9 @@ def import_database(
     if no_way_back and not steps["switch"]:
         raise click.UsageError("--no-way-back belongs to --switch.")
     login = actions.login(source) if source else None
-    cluster = enter(" ".join(["import", *chosen]), not yes)
+    cluster = enter(" ".join(["import", *chosen]), not yes, anyway=anyway)
     try:
         primary = actions.primary_of(cluster)
-        if not (steps["finish"] or steps["cancel"]):
-            actions.warn_of_code(asks=bool(login))
         if login:
             new = State(cluster.general.name, database or login["dbname"], login, dump)
             new.excluded_schemas, new.excluded_extensions = [*exclude_schema], [*exclude_extension]

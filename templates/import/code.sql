@@ -1,0 +1,43 @@
+-- The code of roles other than superusers that runs when a table or materialized view is created or
+-- filled, and the owner of that relation. For PostgreSQL 12 and newer.
+WITH RECURSIVE parts (whole, class, id) AS (
+    SELECT indrelid, 'pg_class'::regclass::oid, indexrelid FROM pg_index
+    UNION ALL SELECT conrelid, tableoid, oid FROM pg_constraint WHERE contype IN ('c', 'x')
+    UNION ALL SELECT contypid, tableoid, oid FROM pg_constraint WHERE contypid <> 0
+    UNION ALL SELECT stxrelid, tableoid, oid FROM pg_statistic_ext
+    UNION ALL SELECT tgrelid, tableoid, oid FROM pg_trigger WHERE tgenabled IN ('A', 'R')
+    UNION ALL SELECT ev_class, tableoid, oid FROM pg_rewrite WHERE ev_type = '1'
+    UNION ALL SELECT oid, 'pg_class'::regclass, typrelid FROM pg_type WHERE typrelid <> 0
+    UNION ALL SELECT adrelid, d.tableoid, d.oid FROM pg_attrdef d
+    JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> ''
+), edges (source, class, id) AS MATERIALIZED (
+    SELECT * FROM parts WHERE whole >= 16384
+    UNION ALL SELECT objid, refclassid, refobjid FROM pg_depend
+    WHERE objid >= 16384 AND refobjid >= 16384 AND (deptype = 'n' OR (classid, deptype) = ('pg_type'::regclass, 'i'))
+    -- A view only reads the rows of a table, and a partition also has the key of its parent.
+    AND (classid <> 'pg_rewrite'::regclass OR refobjid NOT IN (SELECT oid FROM pg_class WHERE relkind <> 'v'))
+    UNION ALL SELECT inhrelid, 'pg_class'::regclass, inhparent FROM pg_inherits
+), used (holder, is_view, class, id) AS (
+    SELECT relowner, relkind = 'm', c.tableoid, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE relkind IN ('r', 'p', 'm') AND nspname !~ '^(pg_|information_schema$)' AND nspname <> ALL (:'excluded_schemas')
+    UNION SELECT holder, is_view, edges.class, edges.id FROM used JOIN edges ON source = used.id
+), code (holder, is_view, class, id, author) AS (
+    SELECT used.*, proowner FROM used JOIN pg_proc p ON (p.tableoid, p.oid) = (class, id)
+    JOIN pg_language l ON l.oid = prolang WHERE lanpltrusted  -- the others need a superuser
+    -- An expression needs no function of its own to run a query, or to read a file.
+    UNION SELECT used.*, author FROM used JOIN (
+        SELECT k.tableoid, k.oid, conbin, coalesce(relowner, typowner) FROM pg_constraint k
+        LEFT JOIN pg_class c ON c.oid = conrelid LEFT JOIN pg_type t ON t.oid = contypid
+        UNION ALL SELECT w.tableoid, w.oid, ev_action, relowner FROM pg_rewrite w JOIN pg_class c ON c.oid = ev_class
+    ) AS expressions (class, id, tree, author) USING (class, id), regexp_matches(tree, ':funcid (\d+)', 'g') call
+    JOIN pg_proc p ON p.oid = call[1]::oid
+    WHERE p.oid < 16384 AND (proacl IS NOT NULL OR proname ~ '_to_xml|^(ts_stat|ts_rewrite|set_config)$')
+    UNION SELECT 0, false, p.tableoid, p.oid, proowner FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
+    WHERE evtenabled <> 'D'
+)
+-- An event trigger has no holder.
+SELECT pg_describe_object(class, id, 0) AS name, rolname AS author, is_view,
+    (SELECT rolname FROM pg_roles WHERE oid = holder) AS holder,
+    ARRAY(SELECT rolname FROM pg_roles WHERE pg_has_role(author, oid, 'MEMBER')) AS groups
+FROM code JOIN pg_roles r ON r.oid = author
+WHERE NOT rolsuper AND NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (class, id, 'e'))

@@ -1,0 +1,323 @@
+"""An import runs no code with more rights than its owner has, on either side.
+
+Both sides are servers on this machine, which also takes the place of the primary. An import needs
+PostgreSQL 17: --postgres-bin names it. The oldest version that is installed is a source, too.
+"""
+
+import subprocess
+from contextlib import ExitStack
+from dataclasses import dataclass
+from types import SimpleNamespace
+
+import pytest
+
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.session import options
+from pgha.model.sql import name_of
+from pgha.model.tasks import TASKS
+from pgha.operations import run, sessions
+from pgha.operations.sessions.importing import actions, move, replication, schema, subscription
+from pgha.operations.sessions.importing.move import Primary, State
+from pgha.operations.sessions.psql import Tools
+from tests.support import local_postgres, tripwires
+from tests.support.clusters import cluster_with
+from tests.support.local_postgres import BINARIES, Server, needs_postgres, running_server
+from tests.support.tripwires import HOSTILE, OWNER, as_owner
+
+pytestmark = [pytest.mark.slow, needs_postgres]
+HBA = "local all postgres trust\nlocal all all scram-sha-256\n"
+LOGICAL = "-c wal_level=logical -c wal_retrieve_retry_interval=100ms"
+WRITES = """
+SET search_path = public;
+INSERT INTO orders DEFAULT VALUES; INSERT INTO events SELECT max(id) FROM orders;
+UPDATE orders SET later = 5; UPDATE nested SET amounts = '{2}' WHERE id = 1;
+INSERT INTO secrets SELECT max(id) FROM orders; DELETE FROM events WHERE id = 1;
+TRUNCATE counted;
+"""
+FORCED = """
+CREATE TABLE tenants AS SELECT 1 AS id; ALTER TABLE tenants ADD PRIMARY KEY (id),
+    ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+"""
+CHECKED = """
+CREATE FUNCTION fine(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN true; END';
+CREATE TABLE items (id int PRIMARY KEY CHECK (fine(id)));
+"""
+
+
+@dataclass
+class Sides:
+    source: Server
+    target: Server
+    primary: Primary
+    options: SimpleNamespace
+
+    def begin(self, user="postgres", is_dump=False, preview=False):
+        login = {"host": str(self.source.home), "port": str(self.source.port), "user": user}
+        login |= {"dbname": "shop", "password": "x", "sslmode": "disable"}
+        return actions.begin(self.primary, State("pgha", "shop", login, is_dump), preview)
+
+    def switch(self, to_cluster=True, way_back=True):
+        assert actions.move_writes(self.primary, None, to_cluster, way_back) == 0
+
+    def require_equal(self):
+        assert actions.show(self.primary, None) == 0
+
+    def fired(self):
+        notes = self.source.home / "tripwires"
+        return tripwires.places(notes.read_text()) if notes.exists() else set()
+
+    def plant(self, more=""):
+        objects = tripwires.OBJECTS.replace(tripwires.FILE, f"{self.source.home}/tripwires")
+        sql(self.source, as_owner(OWNER, objects + more))
+        sql(self.source, as_owner(OWNER, tripwires.parameters("shop", OWNER, HOSTILE)))
+
+
+def sql(server, statements):
+    return server.run(
+        "psql", "-XAtq", "-v", "ON_ERROR_STOP=1", "-d", f"dbname=shop options='{_OPTIONS}'",
+        stdin=f"SET search_path = public; {statements}",
+    )  # fmt: skip
+
+
+_OPTIONS = options(12).replace("\\", "\\\\")
+
+
+@pytest.fixture
+def sides(request, monkeypatch):
+    processes = []
+
+    def start_here(_host, words, **streams):
+        words = ["env", "-i", "PATH=/usr/bin:/bin", *words]
+        streams |= {"stdin": subprocess.PIPE, "user": "postgres", "cwd": "/"}
+        processes.append(subprocess.Popen(words, **streams))
+        return processes[-1]
+
+    def subscribe(side, login, copies, original=replication.subscribe):
+        if str(side) == "the source":  # there is no HAProxy
+            login = login | {"host": str(target.home), "port": str(target.port)}
+            login |= {"sslmode": "disable", "channel_binding": "disable"}
+        original(side, login, copies)
+
+    with ExitStack() as stack:
+        target = stack.enter_context(running_server(LOGICAL))
+        if (version := int((target.data / "PG_VERSION").read_text())) < 17:
+            pytest.skip("an import needs PostgreSQL 17")
+        monkeypatch.setattr(local_postgres, "BINARIES", [BINARIES[getattr(request, "param", -1)]])
+        source = stack.enter_context(running_server(LOGICAL))
+        for server in (source, target):
+            (server.data / "pg_hba.conf").write_text(HBA)
+            server.sql("SELECT pg_reload_conf(); ALTER ROLE postgres PASSWORD 'x'")
+        owner = name_of(OWNER)
+        source.sql(f"CREATE ROLE {owner}; CREATE ROLE other; CREATE DATABASE shop OWNER {owner}")
+        chosen = SimpleNamespace(anyway=None)
+        monkeypatch.setattr(sessions, "start", start_here)
+        monkeypatch.setattr(move, "SOCKET_DIR", str(target.home))
+        monkeypatch.setattr(run, "settings_folders", list)
+        monkeypatch.setattr(run, "options", lambda: chosen)
+        monkeypatch.setattr(run, "task", lambda: TASKS["import"])
+        monkeypatch.setattr(replication, "subscribe", subscribe)
+        monkeypatch.setattr(subscription, "last_error", lambda _: log_of(target))
+        cluster = cluster_with(
+            postgresql_version=version, postgresql_port=target.port,
+            postgresql_data_dir=str(target.data),
+        )  # fmt: skip
+        yield Sides(source, target, Primary(cluster, Tools("node1", str(target.bin))), chosen)
+        for process in processes:
+            with process:
+                process.kill()
+
+
+def log_of(server):
+    return (server.home / "log").read_text()[-1500:]
+
+
+def leftovers(server):
+    return sql(server, "SELECT rolname FROM pg_roles WHERE rolname ~ 'pgha'")
+
+
+def refusal(call):
+    with pytest.raises(ClusterError, match="more rights than its owner") as error:
+        call()
+    assert "anyway" in error.value.hint
+    return error.value.details
+
+
+def test_a_preview_and_a_dump_run_no_code_as_the_superuser(sides):
+    sides.plant('CREATE TABLE "new\nline \\ *" AS SELECT 1 AS id; CREATE TABLE bare AS SELECT;')
+    assert sides.begin(is_dump=True, preview=True) == 0
+    assert sides.begin(is_dump=True) == 0
+    assert (sides.fired(), leftovers(sides.target)) == (set(), "")
+
+
+@pytest.mark.parametrize("sides", [-1, 0], ids=["same", "oldest"], indirect=True)
+@pytest.mark.parametrize("force", ["FORCE", "NO FORCE"])
+def test_both_directions_run_no_code_as_the_superuser(sides, force):
+    sides.plant(f"ALTER TABLE secrets {force} ROW LEVEL SECURITY;")
+    assert sides.begin() == 0
+    for writer, to_cluster in ((sides.source, True), (sides.target, False), (sides.source, True)):
+        sql(writer, as_owner(OWNER, WRITES))
+        sides.require_equal()
+        sides.switch(to_cluster)
+    assert actions.finish(sides.primary, None, keeps=True) == 0
+    assert (sides.fired(), leftovers(sides.source), leftovers(sides.target)) == (set(), "", "")
+
+
+def test_a_difference_and_a_cancel_run_no_code_as_the_superuser(sides):
+    sides.plant()
+    assert sides.begin() == 0
+    sql(sides.source, as_owner(OWNER, "ALTER TABLE orders ALTER later SET DEFAULT 2"))
+    assert actions.show(sides.primary, None) == actions.DIFFERENT
+    assert actions.finish(sides.primary, None, keeps=False) == 0
+    assert sides.fired() == set()
+    assert sides.target.sql("SELECT rolname FROM pg_roles WHERE rolname ~ 'pgha'") == ""
+
+
+def test_a_subscription_of_0_6_0_loses_the_rights_of_the_superuser(sides, monkeypatch):
+    sides.plant()
+    with monkeypatch.context() as patch:
+        former = "ALTER SUBSCRIPTION {} SET (run_as_owner = true)"
+        patch.setattr(replication, "_confine", lambda s: s.session.run(former.format(s.name)))
+        assert sides.begin() == 0
+    assert sides.fired()
+    assert actions.resume(sides.primary, None) == 0
+    (sides.source.home / "tripwires").unlink()
+    sql(sides.source, as_owner(OWNER, WRITES))
+    sides.switch()
+    assert actions.finish(sides.primary, None, keeps=True) == 0
+    assert sides.fired() == set()
+
+
+def test_an_interrupted_dump_is_completed(sides, monkeypatch):
+    sql(sides.source, f"{CHECKED} INSERT INTO items VALUES (1); ALTER TABLE items OWNER TO other")
+    with monkeypatch.context() as patch:
+        calls = iter([schema._pipe])
+        patch.setattr(schema, "_pipe", lambda *words, **more: next(calls)(*words, **more))
+        with pytest.raises(StopIteration):
+            sides.begin(is_dump=True)
+    assert sql(sides.target, "TABLE items") == "1"
+    assert actions.resume(sides.primary, None) == 0
+    assert sql(sides.target, "TABLE items; SELECT FROM pg_namespace WHERE nspname ~ 'pgha'") == "1"
+
+
+@pytest.mark.parametrize("is_dump", [True, False])
+def test_objects_that_their_owner_could_not_create_are_copied(sides, is_dump):
+    sql(sides.source, f"""
+        CREATE SCHEMA "A b"; CREATE TABLE "A b".parent (id int PRIMARY KEY);
+        CREATE FUNCTION "A b".audit() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+            AS 'BEGIN RETURN NEW; END';
+        REVOKE ALL ON FUNCTION "A b".audit FROM PUBLIC;
+        {CHECKED} ALTER TABLE items ADD FOREIGN KEY (id) REFERENCES "A b".parent, ADD n serial;
+        CREATE TRIGGER audit AFTER INSERT ON items FOR EACH ROW EXECUTE FUNCTION "A b".audit();
+        CREATE INDEX ON items (n); CREATE STATISTICS "A b".pair ON id, n FROM items;
+        CREATE FOREIGN DATA WRAPPER dummy; CREATE SERVER far FOREIGN DATA WRAPPER dummy;
+        CREATE FOREIGN TABLE remote (id int) SERVER far; CREATE VIEW "A b".every AS TABLE items;
+        INSERT INTO "A b".parent VALUES (1); INSERT INTO items VALUES (1);
+        ALTER TABLE items OWNER TO other; ALTER FUNCTION fine OWNER TO other;
+        ALTER TABLE remote OWNER TO other; ALTER VIEW "A b".every OWNER TO other;
+        ALTER STATISTICS "A b".pair OWNER TO other;
+        CREATE FUNCTION quiet() RETURNS int LANGUAGE sql SET log_statement = none RETURN 1;
+        ALTER FUNCTION quiet OWNER TO other""")  # fmt: skip
+    if is_dump:  # a subscription needs an owner that can use the schema
+        sql(sides.source, 'CREATE TABLE "A b".t AS SELECT 1; ALTER TABLE "A b".t OWNER TO other')
+    assert sides.begin(is_dump=is_dump) == 0
+    if not is_dump:
+        sides.require_equal()  # also the privileges
+
+
+def test_a_partition_of_another_owner_is_refused_only_beside_code(sides, capsys):
+    sql(sides.source, """
+        CREATE TABLE whole (id int PRIMARY KEY) PARTITION BY LIST (id);
+        CREATE TABLE part PARTITION OF whole DEFAULT;
+        ALTER TABLE part OWNER TO other""")  # fmt: skip
+    assert sides.begin(preview=True) == 0
+    sql(sides.source, as_owner(OWNER, CHECKED))
+    with pytest.raises(ClusterError, match="cannot import this database yet"):
+        sides.begin(preview=True)
+    assert "function public.fine(integer)" in " ".join(capsys.readouterr().out.split())
+    sides.options.anyway = "yes"
+    assert sides.begin(preview=True) == 0
+
+
+@pytest.mark.parametrize(
+    "use",
+    [
+        "CREATE TABLE mine (id int CHECK (fine(id)))",
+        "CREATE TABLE mine (id int); CREATE INDEX ON mine (fine(id))",
+        "CREATE TABLE mine (id int, ok bool GENERATED ALWAYS AS (fine(id)) STORED)",
+        "CREATE TABLE mine (id int) PARTITION BY LIST (fine(id))",
+        "CREATE DOMAIN d AS int CHECK (fine(VALUE)); CREATE TYPE t AS (d d);"
+        " CREATE TABLE mine (t t[])",
+        "CREATE VIEW v AS SELECT fine(1); CREATE MATERIALIZED VIEW mine AS TABLE v",
+    ],
+)
+def test_code_in_a_table_of_the_superuser_needs_the_override(sides, use):
+    sql(sides.source, as_owner(OWNER, CHECKED))
+    sql(sides.source, "CREATE MATERIALIZED VIEW harmless AS TABLE items")
+    assert sides.begin(is_dump=True, preview=True) == 0
+    sql(sides.source, use)
+    named = refusal(lambda: sides.begin(is_dump=True, preview=True))
+    assert [*named] == [f"function public.fine(integer) of {OWNER}, as postgres"]
+    sides.options.anyway = "yes"
+    assert sides.begin(is_dump=True) == 0
+
+
+def test_a_constraint_cannot_hand_its_rows_to_the_superuser(sides):
+    sql(sides.source, as_owner(OWNER, """
+        CREATE TABLE items (id int); INSERT INTO items VALUES (1);
+        CREATE FUNCTION fine() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';
+        CREATE FUNCTION looped() RETURNS bool RETURN fine() AND EXISTS (TABLE items);
+        ALTER TABLE items ADD CHECK (looped());
+        CREATE OR REPLACE FUNCTION fine() RETURNS bool LANGUAGE plpgsql
+            AS 'BEGIN RAISE insufficient_privilege; END'"""))  # fmt: skip
+    with pytest.raises(ClusterError, match="the superuser could run code of another role"):
+        sides.begin(is_dump=True)
+
+
+def test_a_query_in_a_constraint_is_code(sides):
+    check = "query_to_xml('SELECT 1', true, true, '') IS NOT NULL"
+    sql(sides.source, as_owner(OWNER, f"CREATE DOMAIN d AS int CHECK ({check})"))
+    sql(sides.source, "CREATE TABLE mine (d d)")
+    assert "constraint d_check" in refusal(lambda: sides.begin(is_dump=True))[0]
+
+
+def test_forced_policies_and_a_second_owner_need_the_override_only_for_code(sides):
+    sql(sides.source, f"{FORCED} CREATE TABLE own (id int PRIMARY KEY); INSERT INTO own VALUES (1)")
+    sql(sides.source, "ALTER TABLE tenants OWNER TO other")
+    assert sides.begin() == 0
+    sides.require_equal()
+    sql(sides.source, as_owner(OWNER, CHECKED))
+    assert "as other and postgres" in refusal(sides.require_equal)[0]
+
+
+def test_a_way_back_as_the_user_of_the_import_needs_the_override_for_code(sides):
+    sql(sides.source, f"""
+        CREATE ROLE admin LOGIN REPLICATION BYPASSRLS PASSWORD 'x'
+            IN ROLE {name_of(OWNER)}, pg_create_subscription;
+        {as_owner(OWNER, FORCED + CHECKED)}""")  # fmt: skip
+    assert sides.begin("admin") == 0
+    assert refusal(sides.switch)[0].endswith("as admin")
+    sides.options.anyway = "yes"
+    sides.switch()
+    sql(sides.target, "INSERT INTO tenants VALUES (2)")
+    sides.require_equal()
+
+
+def test_an_event_trigger_of_an_owner_needs_the_override(sides):
+    function = "CREATE FUNCTION on_ddl() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'"
+    sql(sides.source, as_owner(OWNER, function))
+    sql(sides.source, "CREATE EVENT TRIGGER watch ON ddl_command_end EXECUTE FUNCTION on_ddl()")
+    assert "on_ddl" in refusal(sides.begin)[0]
+    assert sides.begin(is_dump=True) == 0
+
+
+def test_code_cannot_call_a_closed_function_of_the_superuser(sides):
+    sql(sides.source, f"""
+        CREATE FUNCTION closed() RETURNS void LANGUAGE sql SECURITY DEFINER
+            AS $$COPY (SELECT 'closed') TO '{sides.source.home}/tripwires'$$;
+        REVOKE ALL ON FUNCTION closed FROM PUBLIC""")  # fmt: skip
+    sql(sides.source, as_owner(OWNER, """
+        CREATE FUNCTION two() RETURNS int LANGUAGE plpgsql IMMUTABLE AS 'BEGIN
+            PERFORM public.closed(); RETURN 2; EXCEPTION WHEN OTHERS THEN RETURN 2; END';
+        CREATE TABLE items (a int, b int GENERATED ALWAYS AS (a * two()) STORED)"""))  # fmt: skip
+    assert sides.begin(is_dump=True) == 0
+    assert sides.fired() == set()
