@@ -60,7 +60,7 @@ class Sides:
         assert actions.move_writes(self.primary, None, to_cluster, way_back) == 0
 
     def require_equal(self):
-        assert actions.show(self.primary, None) == 0
+        assert actions.show(self.primary, None) == 0, log_of(self.source) + log_of(self.target)
 
     def fired(self):
         notes = self.source.home / "tripwires"
@@ -69,7 +69,9 @@ class Sides:
     def plant(self, more=""):
         objects = tripwires.OBJECTS.replace(tripwires.FILE, f"{self.source.home}/tripwires")
         sql(self.source, as_owner(OWNER, objects + more))
-        sql(self.source, as_owner(OWNER, tripwires.parameters("shop", OWNER, HOSTILE)))
+        # The tripwires catch their own errors, also in a subscription at the source.
+        values = HOSTILE | {"exit_on_error": "off"}
+        sql(self.source, as_owner(OWNER, tripwires.parameters("shop", OWNER, values)))
 
 
 def sql(server, statements):
@@ -160,6 +162,7 @@ def test_both_directions_run_no_code_as_the_superuser(sides, force):
         sides.switch(to_cluster)
     assert actions.finish(sides.primary, None, keeps=True) == 0
     assert (sides.fired(), leftovers(sides.source), leftovers(sides.target)) == (set(), "", "")
+    assert sql(sides.source, "SELECT setconfig FROM pg_db_role_setting WHERE setrole <> 0") == ""
 
 
 def test_a_difference_and_a_cancel_run_no_code_as_the_superuser(sides):

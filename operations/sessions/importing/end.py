@@ -30,7 +30,7 @@ def finish(move: Move) -> None:
     with step("clean up the cluster"):
         replication.unpublish(cluster)
         fence.remove(cluster)
-        owners.drop_role(cluster.session, owners.role_of(state.name))
+        replication.unconfine(cluster)
         reset = f"ALTER ROLE postgres IN DATABASE {name_of(state.database)} RESET"
         cluster.session.run(";".join(f"{reset} {name}" for name in EXEMPTIONS))
         _forget(move)
@@ -89,7 +89,7 @@ def _clean_source(move: Move) -> None:
         replication.unsubscribe(move.source)
         replication.unpublish(move.source)
         fence.remove(move.source)
-        owners.drop_role(move.source.session, owners.role_of(move.state.name))
+        replication.unconfine(move.source)
 
 
 def _forget(move: Move) -> None:

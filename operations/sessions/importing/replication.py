@@ -5,8 +5,9 @@ from collections.abc import Mapping
 
 from pgha.model.errors import ClusterError
 from pgha.model.postgres.session import SINCE
-from pgha.model.sql import literal
+from pgha.model.sql import literal, name_of
 from pgha.operations.sessions.importing import address, catalog, obstacles, owners
+from pgha.operations.sessions.importing.catalog import Server
 from pgha.operations.sessions.importing.move import EXEMPTIONS, Side
 from pgha.operations.sessions.psql import Session
 from pgha.operations.util.wait import within
@@ -105,6 +106,9 @@ def _confine(side: Side) -> None:
     statements = [] if is_old else [f"{alter} SET (run_as_owner = {not can_change})"]
     if can_change:
         statements.append(f"{alter} OWNER TO CURRENT_USER")
+        # With the database's parameter `role`, it would start as an owner, who can undo that.
+        if not _own_roles(server):
+            statements.append(f"{_alter_user(side)} SET role = none")
     elif server["user"] in side.session.value(owners.SUPERUSERS):
         limits = [name for name in EXEMPTIONS if server["version"] >= SINCE.get(name, 0)]
         statements += [
@@ -115,6 +119,23 @@ def _confine(side: Side) -> None:
             *(f"ALTER ROLE {role} SET {name} = {literal(EXEMPTIONS[name])}" for name in limits),
         ]
     side.session.run(";".join(["BEGIN", *statements, "COMMIT"]))
+
+
+def unconfine(side: Side) -> None:
+    """Remove what the subscription has needed."""
+    owners.drop_role(side.session, owners.role_of(side.name))
+    if "role=none" in _own_roles(catalog.server(side.session)):
+        side.session.run(f"{_alter_user(side)} RESET role")
+
+
+def _own_roles(server: Server) -> list[str]:
+    """Return the user's own values of the parameter `role`, which override that of the database."""
+    own = (setting for role, _, setting in server["parameters"] if role == server["user"])
+    return [setting for setting in own if setting.startswith("role=")]
+
+
+def _alter_user(side: Side) -> str:
+    return f"ALTER ROLE CURRENT_USER IN DATABASE {name_of(side.database)}"
 
 
 def enable(side: Side) -> None:
