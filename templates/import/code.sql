@@ -17,11 +17,22 @@ WITH RECURSIVE parts (whole, class, id) AS (
     -- A view only reads the rows of a table, and a partition also has the key of its parent.
     AND (classid <> 'pg_rewrite'::regclass OR refobjid NOT IN (SELECT oid FROM pg_class WHERE relkind <> 'v'))
     UNION ALL SELECT inhrelid, 'pg_class'::regclass, inhparent FROM pg_inherits
-), used (holder, is_view, class, id) AS (
-    SELECT relowner, relkind = 'm', c.tableoid, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+), used (holder, kind, class, id) AS (
+    SELECT relowner, relkind::text, c.tableoid, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
     WHERE relkind IN ('r', 'p', 'm') AND nspname !~ '^(pg_|information_schema$)' AND nspname <> ALL (:'excluded_schemas')
-    UNION SELECT holder, is_view, edges.class, edges.id FROM used JOIN edges ON source = used.id
-), code (holder, is_view, class, id, author) AS (
+    -- A new foreign key is checked by a query on the other table, which plans its indexes and statistics.
+    UNION SELECT own.relowner, 'key', planned.* FROM pg_constraint JOIN pg_class own ON own.oid = conrelid
+    JOIN pg_namespace n ON n.oid = own.relnamespace JOIN pg_class other ON other.oid = confrelid, LATERAL (
+        SELECT other.tableoid, indexrelid FROM pg_index WHERE indrelid = other.oid
+        UNION ALL SELECT tableoid, oid FROM pg_statistic_ext WHERE stxrelid = other.oid
+        UNION ALL SELECT other.tableoid, other.oid WHERE other.relkind = 'p'
+        UNION ALL SELECT 'pg_proc'::regclass, castfunc FROM pg_cast JOIN pg_attribute ON atttypid = castsource
+        WHERE attrelid = own.oid AND attnum = ANY (conkey) AND castcontext = 'i') planned
+    WHERE (own.relowner <> other.relowner OR planned.tableoid = 'pg_proc'::regclass)
+    AND nspname <> ALL (:'excluded_schemas') AND other.relnamespace NOT IN (
+        SELECT oid FROM pg_namespace WHERE nspname = ANY (:'excluded_schemas'))
+    UNION SELECT holder, kind, edges.class, edges.id FROM used JOIN edges ON source = used.id
+), code (holder, kind, class, id, author) AS (
     SELECT used.*, proowner FROM used JOIN pg_proc p ON (p.tableoid, p.oid) = (class, id)
     JOIN pg_language l ON l.oid = prolang WHERE lanpltrusted  -- the others need a superuser
     -- An expression needs no function of its own to run a query, or to read a file.
@@ -32,11 +43,11 @@ WITH RECURSIVE parts (whole, class, id) AS (
     ) AS expressions (class, id, tree, author) USING (class, id), regexp_matches(tree, ':funcid (\d+)', 'g') call
     JOIN pg_proc p ON p.oid = call[1]::oid
     WHERE p.oid < 16384 AND (proacl IS NOT NULL OR proname ~ '_to_xml|^(ts_stat|ts_rewrite|set_config)$')
-    UNION SELECT 0, false, p.tableoid, p.oid, proowner FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
+    UNION SELECT 0, 'event', p.tableoid, p.oid, proowner FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
     WHERE evtenabled <> 'D'
 )
--- An event trigger has no holder.
-SELECT pg_describe_object(class, id, 0) AS name, rolname AS author, is_view,
+-- The kind is that of the relation, "key" for a foreign key, or "event" for an event trigger, which has no holder.
+SELECT pg_describe_object(class, id, 0) AS name, rolname AS author, kind,
     (SELECT rolname FROM pg_roles WHERE oid = holder) AS holder,
     ARRAY(SELECT rolname FROM pg_roles WHERE pg_has_role(author, oid, 'MEMBER')) AS groups
 FROM code JOIN pg_roles r ON r.oid = author

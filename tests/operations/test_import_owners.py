@@ -190,16 +190,23 @@ def test_a_subscription_of_0_6_0_loses_the_rights_of_the_superuser(sides, monkey
     assert sides.fired() == set()
 
 
-def test_an_interrupted_dump_is_completed(sides, monkeypatch):
+def test_an_interrupted_dump_is_closed_until_it_is_completed(sides, monkeypatch):
     sql(sides.source, f"{CHECKED} INSERT INTO items VALUES (1); ALTER TABLE items OWNER TO other")
+    sides.target.sql("CREATE ROLE early; CREATE DATABASE shop; GRANT ALL ON DATABASE shop TO early")
+    clients = (
+        "SELECT count(*) FROM pg_roles WHERE rolname !~ '^(pg|postgres)'"
+        " AND has_database_privilege(oid, 'shop', 'CONNECT')"
+    )
     with monkeypatch.context() as patch:
         calls = iter([schema._pipe])
         patch.setattr(schema, "_pipe", lambda *words, **more: next(calls)(*words, **more))
         with pytest.raises(StopIteration):
             sides.begin(is_dump=True)
-    assert sql(sides.target, "TABLE items") == "1"
+    assert sql(sides.target, f"TABLE items; {clients}").split() == ["1", "0"]
     assert actions.resume(sides.primary, None) == 0
     assert sql(sides.target, "TABLE items; SELECT FROM pg_namespace WHERE nspname ~ 'pgha'") == "1"
+    assert sql(sides.target, clients) == "3"
+    assert "early=CTc" in sql(sides.target, "SELECT datacl FROM pg_database")
 
 
 @pytest.mark.parametrize("is_dump", [True, False])
@@ -288,16 +295,18 @@ def test_forced_policies_and_a_second_owner_need_the_override_only_for_code(side
     sql(sides.source, "ALTER TABLE tenants OWNER TO other")
     assert sides.begin() == 0
     sides.require_equal()
-    sql(sides.source, as_owner(OWNER, CHECKED))
-    assert "as other and postgres" in refusal(sides.require_equal)[0]
+    for server in (sides.source, sides.target):
+        sql(server, as_owner(OWNER, CHECKED))
+    assert "as other and postgres" in refusal(lambda: actions.resume(sides.primary, None))[0]
 
 
-def test_a_way_back_as_the_user_of_the_import_needs_the_override_for_code(sides):
+def test_a_way_back_as_the_user_of_the_import_needs_the_override_for_code(sides, capsys):
     sql(sides.source, f"""
         CREATE ROLE admin LOGIN REPLICATION BYPASSRLS PASSWORD 'x'
             IN ROLE {name_of(OWNER)}, pg_create_subscription;
         {as_owner(OWNER, FORCED + CHECKED)}""")  # fmt: skip
     assert sides.begin("admin") == 0
+    assert "--no-way-back or --anyway" in capsys.readouterr().out
     assert refusal(sides.switch)[0].endswith("as admin")
     sides.options.anyway = "yes"
     sides.switch()
@@ -324,3 +333,123 @@ def test_code_cannot_call_a_closed_function_of_the_superuser(sides):
         CREATE TABLE items (a int, b int GENERATED ALWAYS AS (a * two()) STORED)"""))  # fmt: skip
     assert sides.begin(is_dump=True) == 0
     assert sides.fired() == set()
+
+
+def plant_functions(sides, more):
+    functions = tripwires.OBJECTS.partition("-- Code in tables")[0]
+    functions = functions.replace(tripwires.FILE, f"{sides.source.home}/tripwires")
+    sql(sides.source, as_owner(OWNER, functions + more))
+
+
+@pytest.mark.parametrize(
+    "use",
+    ["CHECK (a > swap())", ", b int GENERATED ALWAYS AS (a + swap()) STORED"],
+    ids=["with the rows", "with the table"],
+)
+@pytest.mark.parametrize(
+    "change",
+    [
+        """DROP TABLE app.admin; CREATE TABLE app.admin (a int CHECK (public.trip('swap')));
+        EXECUTE (SELECT 'ALTER TABLE app.admin OWNER TO ' || nspowner::regrole FROM pg_namespace
+                 WHERE nspname = 'app')""",
+        "ALTER DOMAIN public.plain ADD CHECK (public.trip('domain')) NOT VALID",
+    ],
+    ids=["table", "domain"],
+)
+def test_code_cannot_change_a_table_that_the_superuser_fills(sides, use, change):
+    plant_functions(sides, f"""
+        CREATE SCHEMA app; CREATE DOMAIN plain AS int;
+        CREATE FUNCTION change() RETURNS int LANGUAGE plpgsql AS $$BEGIN
+            IF to_regclass('app.admin') IS NOT NULL
+                AND to_regclass('app.done') IS NULL THEN CREATE TABLE app.done (); {change};
+            END IF; RETURN 0; END$$;
+        CREATE FUNCTION swap() RETURNS int LANGUAGE plpgsql IMMUTABLE
+            AS 'BEGIN RETURN public.change(); END';
+        CREATE TABLE items (a int {use}); INSERT INTO items VALUES (1)""")  # fmt: skip
+    sql(sides.source, "CREATE TABLE app.admin (a plain); INSERT INTO app.admin VALUES (1)")
+    with pytest.raises(ClusterError, match="code in the database has changed"):
+        sides.begin(is_dump=True)
+    assert sides.fired() == set()
+
+
+def test_a_query_in_a_constraint_cannot_reach_the_superuser(sides):
+    sql(sides.source, as_owner(OWNER, """
+        CREATE TABLE items (a int); INSERT INTO items VALUES (1); CREATE TYPE looped AS (r items);
+        ALTER TABLE items ADD CHECK (
+            CASE WHEN NULL::looped IS NULL AND current_setting('application_name') !~ 'pgha'
+            THEN true ELSE query_to_xml($$SELECT pg_read_file('PG_VERSION')$$, true, true, '')
+            IS NOT NULL END)"""))  # fmt: skip
+    with pytest.raises(ClusterError, match="the superuser could run code of another role"):
+        sides.begin(is_dump=True)
+
+
+@pytest.mark.parametrize("holder", ["postgres", "other"])
+def test_a_foreign_key_of_another_role_needs_the_override_for_planned_code(sides, holder):
+    sql(sides.source, as_owner(OWNER, CHECKED))
+    sql(sides.source, f"CREATE TABLE t (id int REFERENCES items); ALTER TABLE t OWNER TO {holder}")
+    assert sides.begin(is_dump=True, preview=True) == 0
+    for code in ("INDEX planned ON items (fine(id))", "STATISTICS planned ON fine(id) FROM items"):
+        sql(sides.source, as_owner(OWNER, f"CREATE {code}"))
+        assert refusal(lambda: sides.begin(is_dump=True))[0].endswith(f"as {holder}")
+        sql(sides.source, f"DROP {code.split()[0]} planned")
+
+
+def test_code_cannot_borrow_a_closed_schema(sides, capsys):
+    sql(sides.source, f"""
+        CREATE SCHEMA closed; CREATE FUNCTION closed.act() RETURNS void LANGUAGE sql
+            SECURITY DEFINER AS $$COPY (SELECT 'act') TO '{sides.source.home}/tripwires'$$
+        """)  # fmt: skip
+    sql(sides.source, as_owner(OWNER, """
+        CREATE FUNCTION one(text) RETURNS int LANGUAGE plpgsql IMMUTABLE AS $$BEGIN
+            IF current_setting('application_name') ~ 'pgha' THEN PERFORM closed.act(); END IF;
+            RETURN 1; END$$;
+        CREATE TABLE t (a int, b int GENERATED ALWAYS AS (a + one('closed.')) STORED)
+        """))  # fmt: skip
+    with pytest.raises(ClusterError, match="cannot import this database yet"):
+        sides.begin(is_dump=True)
+    assert ("closed.act()" in capsys.readouterr().out, sides.fired()) == (True, set())
+
+
+def test_the_role_of_a_subscription_can_have_no_valid_password(sides):
+    sql(sides.source, as_owner(OWNER, FORCED))
+    assert sides.begin() == 0
+    query = "SELECT rolvaliduntil FROM pg_roles WHERE rolname ~ '^pgha.*owner'"
+    assert sql(sides.target, query) == "-infinity"
+    sides.require_equal()
+
+
+def test_a_dump_fills_the_tables_of_every_kind_of_owner(sides):
+    sql(sides.source, f"""
+        CREATE TABLE admin (id serial); INSERT INTO admin DEFAULT VALUES;
+        SELECT lo_from_bytea(0, 'x'); CREATE TABLE shared AS SELECT 1;
+        ALTER TABLE shared OWNER TO pg_database_owner;
+        CREATE TABLE audit AS SELECT 1; ALTER TABLE audit OWNER TO other;
+        REVOKE UPDATE, DELETE, TRUNCATE ON audit FROM other;
+        CREATE TABLE job AS SELECT 1; ALTER TABLE job OWNER TO {name_of(OWNER)}""")  # fmt: skip
+    assert sides.begin(is_dump=True) == 0
+    assert sql(sides.target, "SELECT nextval('admin_id_seq')") == "2"
+
+
+def test_an_ordinary_role_named_postgres_needs_the_override_only_to_begin(sides):
+    sql(sides.source, f"{CHECKED} CREATE ROLE root SUPERUSER LOGIN PASSWORD 'x'")
+    (sides.source.data / "pg_hba.conf").write_text("local all all trust\n")
+    sides.source.sql("SELECT pg_reload_conf()")
+    sides.source.sql("ALTER ROLE postgres RENAME TO first", user="root")
+    sides.source.sql(f"""
+        CREATE ROLE postgres LOGIN REPLICATION IN ROLE {name_of(OWNER)}, pg_create_subscription;
+        ALTER TABLE items OWNER TO postgres; ALTER FUNCTION fine OWNER TO postgres""",
+        user="root", database="shop")  # fmt: skip
+    assert refusal(sides.begin)[0].endswith("of postgres, as postgres")
+    sides.options.anyway = "yes"
+    assert sides.begin() == 0
+    sides.options.anyway = None
+    sides.require_equal()
+    sides.switch()
+    sides.switch(to_cluster=False)
+
+
+def test_the_way_back_needs_the_override_for_a_table_of_any_superuser(sides):
+    sql(sides.source, as_owner(OWNER, CHECKED))
+    sql(sides.source, "ALTER ROLE other SUPERUSER; ALTER TABLE items OWNER TO other")
+    assert sides.begin() == 0
+    assert refusal(sides.switch)[0].endswith("as other")

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import zip_longest
 
 from pgha.model.text import some
-from pgha.operations.sessions.importing import catalog, schema, script
+from pgha.operations.sessions.importing import catalog, owners, schema, script
 from pgha.operations.sessions.importing.move import Move
 from pgha.operations.sessions.importing.script import Entry
 
@@ -39,6 +39,7 @@ class Schemas:
         source, copy = self.definitions
         names = [name for name in source | copy if source.get(name) != copy.get(name)]
         if names:
+            owners.require_restorable(self._move)
             source = self._restored(self._source)
             names = [name for name in names if source.get(name) != copy.get(name)]
         if any(name in source and name in copy for name in names):

@@ -3,11 +3,17 @@
 import click
 
 from pgha.model.errors import ClusterError
+from pgha.model.sql import IMPORT_PREFIX, name_of
 from pgha.model.text import some
 from pgha.operations.sessions.importing import catalog, comparison, owners, schema, settings, start
 from pgha.operations.sessions.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
 from pgha.operations.sessions.importing.move import Move
 from pgha.operations.util.screen import show, step
+
+END_CLIENTS = (
+    "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity JOIN pg_roles r"
+    " ON r.oid = usesysid WHERE datname = current_database() AND NOT rolsuper"
+)
 
 
 def copy(move: Move) -> bool:
@@ -23,14 +29,10 @@ def copy(move: Move) -> bool:
         start.create_database(move)
     # pg_dump and the comparison see the same rows, even if the source is in use.
     source.run(SNAPSHOT)
-    owners.require_safe(move)
+    owners.require_restorable(move)
     if is_new or move.copy.session.value(f"SELECT to_regnamespace('{unfinished}')"):
-        snapshot = source.value("SELECT pg_export_snapshot()")
         with step("copy the database"):
-            if is_new:
-                mark = f"CREATE SCHEMA IF NOT EXISTS {unfinished}"
-                schema.restore(move, f"--snapshot={snapshot}", "--section=pre-data", end=mark)
-            schema.fill(move, snapshot, end=f"DROP SCHEMA {unfinished};")
+            _load(move, unfinished, is_new)
     start.give_to_owner(move)
     with step("analyze"):
         move.copy.session.run("ANALYZE")
@@ -61,3 +63,26 @@ def copy(move: Move) -> bool:
         )
     settings.show_missing(move)
     return not changed
+
+
+def _load(move: Move, unfinished: str, is_new: bool) -> None:
+    snapshot, reopen = move.source.session.value("SELECT pg_export_snapshot()"), _close(move)
+    if is_new:
+        schema.start_dump(move, snapshot, end=f"CREATE SCHEMA IF NOT EXISTS {unfinished};")
+    schema.fill(move, snapshot, end=f"DROP SCHEMA {unfinished}; {reopen}")
+
+
+def _close(move: Move) -> str:
+    """Keep all clients out of the copy, and return the SQL that lets them in again.
+
+    Rows are committed before the last transaction enables row security and creates the triggers.
+    """
+    state, copy = move.state, catalog.server(move.copy.session)
+    now = {role or "public" for role, privilege in copy["privileges"] if privilege == "CONNECT"}
+    now = {role for role in now if not role.startswith(IMPORT_PREFIX)}
+    state.may_connect = sorted({*state.may_connect, *now} & {"public", *copy["roles"]})
+    move.primary.save(state)
+    connect = f"CONNECT ON DATABASE {name_of(state.database)}"
+    revoked = "".join(f"REVOKE {connect} FROM {name_of(role)} CASCADE;" for role in sorted(now))
+    move.copy.session.run(f"{revoked} {END_CLIENTS}")
+    return "".join(f"GRANT {connect} TO {name_of(role)};" for role in state.may_connect)

@@ -48,6 +48,7 @@ class State:
     + has_way_back: after the switch, the source receives the changes
     + is_canceled: the copy is about to be dropped
     + left_out: the entries of the source's schema that the copy does without
+    + may_connect: the roles that get CONNECT again when a dump is complete
     """
 
     cluster: str
@@ -62,6 +63,7 @@ class State:
     excluded_schemas: list[str] = field(default_factory=list)
     excluded_extensions: list[str] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)
+    may_connect: list[str] = field(default_factory=list)
 
 
 class Side:

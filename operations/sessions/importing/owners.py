@@ -1,16 +1,17 @@
 """Run the code in a database with no more rights than its owner has, or refuse."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
-from pgha.model.settings.databases import RESERVED_ROLES
-from pgha.model.sql import literal, name_of
+from pgha.model.sql import array, literal, name_of
 from pgha.model.text import some
 from pgha.operations import guards, run
 from pgha.operations.sessions.importing import catalog, script
 from pgha.operations.sessions.importing.catalog import Relation
 from pgha.operations.sessions.importing.move import NO_TEMPORARY_NAMES, Move, Side
+from pgha.operations.sessions.importing.roles import CLOSED_GROUPS
 from pgha.operations.sessions.importing.script import Entry
 from pgha.operations.sessions.psql import Session
 
@@ -20,8 +21,18 @@ EVALUATED = re.compile(
     "|^(DEFAULT|TRIGGER|RULE|POLICY|FUNCTION|PROCEDURE)$"
 )
 CLOSED = re.compile(r"^REVOKE ALL ON ((?:FUNCTION|PROCEDURE) .*) FROM PUBLIC;$", re.MULTILINE)
+Code = Mapping[str, Any]  # a row of code.sql
 WRITE = "SELECT, INSERT, UPDATE, DELETE, TRUNCATE"
 SUPERUSERS = "SELECT jsonb_agg(rolname) FROM pg_roles WHERE rolsuper"
+# Code that has run in the copy may have replaced a table of the superuser, or added code to one.
+UNCHANGED = """
+DECLARE name text := (
+    SELECT oid::regclass::text FROM unnest({tables}) each JOIN pg_class ON oid = to_regclass(each)
+    WHERE pg_get_userbyid(relowner) <> ALL ({strong})
+    UNION ALL SELECT code.name FROM ({code}) code
+    WHERE NOT {anyway} AND holder = ANY ({strong}) AND author <> ALL ({trusted}) LIMIT 1);
+BEGIN IF name IS NOT NULL THEN RAISE 'code in the database has changed % in the copy', name; END IF;
+END"""
 
 
 def confined(entries: Sequence[Entry]) -> list[Entry]:
@@ -32,22 +43,44 @@ def confined(entries: Sequence[Entry]) -> list[Entry]:
         if entry.owner in ("", "postgres") or not EVALUATED.search(entry.kind):
             return entry
         body = script.HEADING.sub("", entry.sql, count=1)
-        # A dump can turn standard_conforming_strings off.
-        texts = (literal(text.replace("\\", "\\\\")) for text in (entry.owner, entry.schema, body))
-        call = f"CALL pg_temp.as_owner(E{', E'.join(texts)}, {anyway});"
+        texts = map(_escaped, (entry.owner, entry.kind, entry.schema, body))
+        call = f"CALL pg_temp.as_owner({', '.join(texts)}, {anyway});"
         return replace(entry, sql=f"{entry.sql.removesuffix(body)}{call} {NO_TEMPORARY_NAMES}")
 
     return [*map(by_owner, entries)]
 
 
+def _escaped(text: str) -> str:
+    """Return a literal that also works after a dump has turned standard_conforming_strings off."""
+    return "E" + literal(text.replace("\\", "\\\\"))
+
+
 def with_early_privileges(entries: Sequence[Entry]) -> Iterator[Entry]:
-    """Close each SECURITY DEFINER function at once, or any owner's code could call it meanwhile."""
+    """Give schemas and SECURITY DEFINER functions their privileges at once, and not only last.
+
+    Owners need the former to create objects, and any owner's code could call the latter meanwhile.
+    """
     closing = {m[1]: e for e in entries if e.kind == "ACL" and (m := CLOSED.search(e.sql))}
-    for entry in entries:
+    of_schemas = [e for e in entries if e.kind == "ACL" and e.name.startswith("SCHEMA ")]
+    for entry in [entry for entry in entries if entry not in of_schemas]:
+        if EVALUATED.search(entry.kind):  # schemas and extensions come before these
+            yield from of_schemas
+            of_schemas = []
         yield entry
         owned = script.OWNED.search(entry.sql) if " SECURITY DEFINER" in entry.sql else None
         if owned and owned[1] in closing:
             yield closing[owned[1]]
+    yield from of_schemas
+
+
+def unchanged(move: Move, tables: Sequence[str]) -> Entry:
+    """Return a statement that fails unless the superuser can safely work on its tables."""
+    body = UNCHANGED.format(
+        tables=array(tables), strong=array(powerful(move.primary.session)),
+        code=catalog.query("code").replace(":'excluded_schemas'", array([])),
+        trusted=array(move.source.session.value(SUPERUSERS)), anyway=bool(run.options().anyway),
+    )  # fmt: skip
+    return Entry(f"{NO_TEMPORARY_NAMES} SET standard_conforming_strings = on; DO {_escaped(body)};")
 
 
 def create_role(side: Side, tables: Sequence[Relation], attributes: str) -> str:
@@ -55,9 +88,10 @@ def create_role(side: Side, tables: Sequence[Relation], attributes: str) -> str:
     role, strong = role_of(side.name), powerful(side.session)
     exists = side.session.value(f"SELECT to_regrole('{role}')")
     granted = {f"CONNECT ON DATABASE {name_of(side.database)}"}
-    for table in tables:
-        granted.add(f"USAGE ON SCHEMA {name_of(table.schema)}")
-        granted.add(f"{WRITE} ON {table.sql}" if table.owner in strong else name_of(table.owner))
+    aliases = {"pg_database_owner": catalog.server(side.session)["owner"]}  # it can have no members
+    granted |= {*map(name_of, {aliases.get(t.owner, t.owner) for t in tables} - strong)}
+    for table in tables:  # an owner may have revoked its own privileges
+        granted |= {f"USAGE ON SCHEMA {name_of(table.schema)}", f"{WRITE} ON {table.sql}"}
     grants = "".join(f"GRANT {each} TO {role};" for each in sorted(granted))
     return f"{'ALTER' if exists else 'CREATE'} ROLE {role} LOGIN {attributes}; {grants}"
 
@@ -73,32 +107,73 @@ def drop_role(session: Session, name: str) -> None:
 
 def powerful(session: Session) -> set[str]:
     """Return the roles whose rights no other role may get."""
-    return {*session.value(SUPERUSERS), *RESERVED_ROLES}
+    return {*session.value(SUPERUSERS), *CLOSED_GROUPS}
 
 
-def require_safe(move: Move, way_back: bool = False) -> None:
+def require_safe(move: Move, side: Side, way_back: bool = False) -> None:
     """Refuse code that PostgreSQL can only run with more rights than its owner has.
 
+    + side: whose code the cluster runs: the source until its schema is copied
     + way_back: the source is about to subscribe
     """
-    source = move.source.session
-    server, relations = catalog.server(source), catalog.relations(source)
-    user, strong = server["user"], powerful(move.primary.session)
-    tables = [table for table in relations if table.is_replicated and not move.state.is_dump]
-    is_forced = any(table.forces_policies for table in tables)
-    # Whose rights a subscription has, if it cannot change to the owner of each table.
-    appliers = {table.owner for table in tables} if is_forced else set()
-    if way_back and (is_forced or server["version"] < 16):
-        appliers |= {t.owner for t in tables} if user in source.value(SUPERUSERS) else {user}
+    appliers = _appliers(catalog.replicated_tables(side.session))
+    strong, creates = powerful(move.primary.session), side is move.source
+    _refuse(_gains(_code(move, side), strong, appliers, creates) | at_source(move, way_back))
+
+
+def require_restorable(move: Move) -> None:
+    """Refuse code that would get more rights while the cluster creates the source's schema."""
+    _refuse(_gains(_code(move, move.source), powerful(move.primary.session), set()))
+
+
+def at_source(move: Move, way_back: bool) -> set[str]:
+    """Return a line for the code that would get more rights at the source."""
+    source, found = move.source.session, _code(move, move.source)
+    server, superusers = catalog.server(source), {*source.value(SUPERUSERS)}
+    user = server["user"]
+    lines = {_line(c, {user}) for c in found if c["kind"] == "event" and user not in c["groups"]}
+    if way_back:
+        appliers = _appliers(catalog.replicated_tables(source), is_old=server["version"] < 16)
+        appliers = {user} if appliers and user not in superusers else appliers
+        lines |= _gains(found, superusers, appliers, creates=False)
+    return lines
+
+
+def _code(move: Move, side: Side) -> list[Code]:
+    """Return the rows of code.sql. The source's superusers are ordinary roles in the copy."""
+    trusted = move.source.session.value(SUPERUSERS)
+    return [row for row in side.session.rows(catalog.query("code")) if row["author"] not in trusted]
+
+
+def _appliers(tables: Sequence[Relation], is_old: bool = False) -> set[str]:
+    """Return whose rights a subscription has, if it cannot change to the owner of each table."""
+    can_change = not (is_old or any(table.forces_policies for table in tables))
+    return set() if can_change else {table.owner for table in tables}
+
+
+def _gains(
+    found: Sequence[Code], strong: set[str], appliers: set[str], creates: bool = True
+) -> set[str]:
+    """Return a line for the code in relations that would get the rights of other roles.
+
+    + creates: foreign keys are created, which runs code of another table as their owner
+    """
     lines = set()
-    for code in source.rows(catalog.query("code")):
-        holder, groups = code["holder"], {*code["groups"]}
-        if holder is None:
-            gained = set() if move.state.is_dump else {user} - groups
-        else:
-            gained = ({holder} & strong) | (set() if code["is_view"] else appliers - groups)
-        if gained:
-            lines.add(f"{some([code['name']])} of {code['author']}, as {some(sorted(gained))}")
+    for code in found:
+        holder, kind = code["holder"], code["kind"]
+        if kind == "event" or (kind == "key" and not creates):
+            continue
+        runners = {"key": {holder}, "m": set()}.get(kind, appliers)
+        if gained := ({holder} & strong) | (runners - {*code["groups"]}):
+            lines.add(_line(code, gained))
+    return lines
+
+
+def _line(code: Code, gained: set[str]) -> str:
+    return f"{some([code['name']])} of {code['author']}, as {some(sorted(gained))}"
+
+
+def _refuse(lines: set[str]) -> None:
     if lines:
         guards.refuse(
             "the import would run code with more rights than its owner has",

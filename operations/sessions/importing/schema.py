@@ -25,6 +25,7 @@ WHERE datname ~ '^{TEMPORARY}\d+$' AND datname NOT IN (
 """
 START = Entry(
     "SET client_encoding = UTF8; SET search_path = pg_catalog; SET client_min_messages = error;"
+    " SET constraint_exclusion = off;"  # or a new foreign key would run the other table's checks
     f" {' '.join(AS_SUPERUSER)}\n{catalog.query('as_owner')}"
 )
 # A deploy may have created extensions and schemas in the empty copy. The dump would skip these
@@ -88,29 +89,59 @@ def begin(entries: Sequence[Entry]) -> Entry:
     return Entry(f"BEGIN; {MAKE_ROOM.format(extensions=elsewhere, schemas=schemas)}")
 
 
-def restore(move: Move, *options: str, end: str = "") -> None:
-    """Create the schema in the copy. It is one transaction, so an interruption leaves nothing.
+def restore(move: Move) -> None:
+    """Create the schema in the copy. It is one transaction, so an interruption leaves nothing."""
+    _run(move, f"{_creation(move, '--schema-only')}COMMIT;")
 
-    + end: its last statement
-    """
+
+def _creation(move: Move, *options: str) -> str:
     entries = [*owners.with_early_privileges(of_source(move, *options))]
-    sql = script.text([START, begin(entries), *owners.confined(entries), Entry(f"{end}; COMMIT;")])
+    return script.text([START, begin(entries), *owners.confined(entries)])
+
+
+def _run(move: Move, sql: str) -> None:
     move.primary.tools.run(FAILED, _psql(move, move.state.database, "STOP"), stdin=sql)
 
 
+def _tables(move: Move) -> tuple[list[Relation], list[str]]:
+    """Return the source's tables of ordinary owners, and the names of those of the superuser."""
+    source, strong = move.source.session, owners.powerful(move.primary.session)
+    tables = [table for table in catalog.relations(source) if table.kind == "r"]
+    own = [table.sql for table in tables if table.owner in strong]
+    own += catalog.server(source)["extension_tables"]
+    return [table for table in tables if table.owner not in strong], own
+
+
+def start_dump(move: Move, snapshot: str, end: str) -> None:
+    """Create the tables, and fill those of the superuser before an owner's code can commit.
+
+    + end: the last statement of this transaction
+    """
+    at, (_, own) = f"--snapshot={snapshot}", _tables(move)
+    sql = _creation(move, at, "--section=pre-data")
+    if own:
+        psql, first = (
+            _psql(move, move.state.database, "STOP"),
+            sql + owners.unchanged(move, own).sql,
+        )
+        _pipe(move, at, _filter("include table", own), psql, first, end)
+    else:
+        _run(move, f"{sql}{end} COMMIT;")
+
+
 def fill(move: Move, snapshot: str, end: str) -> None:
-    """Copy the rows that a snapshot of the source sees, then create the indexes and the rest.
+    """Copy the other rows that a snapshot of the source sees, then create the indexes and the rest.
 
     + end: the last statement of the last transaction
     """
-    at, strong = f"--snapshot={snapshot}", owners.powerful(move.primary.session)
-    relations = catalog.relations(move.copy.session)
-    tables = [table for table in relations if table.kind == "r" and table.owner not in strong]
+    at, (tables, own) = f"--snapshot={snapshot}", _tables(move)
     for owner in sorted({table.owner for table in tables}):
         _fill_as(move, at, [table for table in tables if table.owner == owner])
+    first = script.text([START, Entry("BEGIN;"), owners.unchanged(move, own)])
     after = [*owners.confined(of_source(move, at, "--section=post-data")), Entry(end)]
-    psql, rest = _psql(move, move.state.database, "STOP"), _filter("exclude table_data", tables)
-    _pipe(move, at, rest, psql, f"{START.sql} BEGIN;", script.text(after))
+    # This leaves sequences and large objects.
+    rest = _filter("exclude table_data", [*own, *(table.sql for table in tables)])
+    _pipe(move, at, rest, _psql(move, move.state.database, "STOP"), first, script.text(after))
 
 
 def _fill_as(move: Move, at: str, tables: Sequence[Relation]) -> None:
@@ -122,12 +153,13 @@ def _fill_as(move: Move, at: str, tables: Sequence[Relation]) -> None:
     psql = _psql(move, move.state.database, "STOP", user=role, options=limits)
     emptied = "".join(f"TRUNCATE ONLY {table.sql};" for table in tables)  # after an interruption
     first = f"SET client_encoding = UTF8; BEGIN; {emptied}"
-    _pipe(move, at, _filter("include table", tables), psql, first, password=password)
+    chosen = _filter("include table", [table.sql for table in tables])
+    _pipe(move, at, chosen, psql, first, password=password)
     owners.drop_role(copy.session, role)
 
 
-def _filter(command: str, tables: Sequence[Relation]) -> str:
-    names = (table.sql.replace("\\", "\\\\").replace("\n", "\\n") for table in tables)
+def _filter(command: str, tables: Sequence[str]) -> str:
+    names = (table.replace("\\", "\\\\").replace("\n", "\\n") for table in tables)
     return "".join(f"{command} {name}\n" for name in names)
 
 

@@ -41,7 +41,10 @@ def announce(move: Move, is_preview: bool) -> None:
     )
     verdict = trial.Verdict({}, [])
     if not any(obstacles.of_the_schema(survey)):
-        owners.require_safe(move)
+        if state.is_dump:
+            owners.require_restorable(move)
+        else:
+            owners.require_safe(move, move.source)
         with step("try the schema"):
             verdict = trial.run(move, survey)
     show("Left out:", _left_out(state, verdict.left_out))
@@ -49,6 +52,12 @@ def announce(move: Move, is_preview: bool) -> None:
         lost = obstacles.not_replicated(survey.source, survey.relations)
         show("Not copied, except with --dump:", lost)
     show("Take note:", obstacles.differences(survey))
+    if not state.is_dump:
+        show(
+            "The way back would run this code with more rights than its owner has, so --switch"
+            " will need\n--no-way-back or --anyway:",
+            sorted(owners.at_source(move, way_back=True)),
+        )
     refusals = [*obstacles.refusals(survey), *verdict.refusals]
     show("Change this first:", refusals)
     if not state.is_dump:

@@ -10,7 +10,6 @@ from pgha.operations.sessions.importing import (
     catalog,
     comparison,
     fence,
-    owners,
     replication,
     subscription,
 )
@@ -34,7 +33,6 @@ def show_status(move: Move) -> bool:
     if not move.is_replicating:
         _line("way back", "none: the source receives no changes")
         return True
-    owners.require_safe(move)
     return _show_replication(move) and _show_comparison(move)
 
 

@@ -36,11 +36,11 @@ def copy(move: Move) -> None:
     exists = move.primary.has_database(cluster.database)
     is_new = not (move.state.is_switched or (exists and replication.is_subscribed(cluster)))
     if is_new:
-        owners.require_safe(move)
+        owners.require_safe(move, source)
         _subscribe(move, exists)
     switch.settle(move)
     if move.is_replicating and not is_new:
-        owners.require_safe(move, way_back=move.state.is_switched)
+        owners.require_safe(move, cluster, way_back=move.state.is_switched)
         switch.require_same_schemas(move)
         fence.install(move.follower)
         replication.publish(move.writer)
@@ -66,7 +66,7 @@ def _subscribe(move: Move, exists: bool) -> None:
     if not (exists and catalog.has_objects(cluster.session)):
         start.create_database(move)
         with step("copy the schema"):
-            schema.restore(move, "--schema-only")
+            schema.restore(move)
     start.give_to_owner(move)
     with step("subscribe") as progress:
         fence.install(cluster)

@@ -57,7 +57,7 @@ def switch(move: Move, way_back: bool) -> None:
     + way_back: the old side receives the changes afterwards
     """
     old, new = move.writer, move.follower
-    owners.require_safe(move, way_back and new is move.copy)
+    owners.require_safe(move, move.copy, way_back and new is move.copy)
     schemas = _require_complete(move)
     server = catalog.server(old.session)
     if way_back and new is move.copy:
