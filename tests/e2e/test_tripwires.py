@@ -4,6 +4,7 @@ The steps are in tests/support/tripwires.py. Each continues where the one before
 PGHA_RELEASE runs them with an earlier commit.
 """
 
+from typing import Any
 from urllib.parse import quote
 
 import pytest
@@ -19,9 +20,9 @@ from tests.e2e.support.tripwires import (
     each_of,
     fill,
     fired,
+    fired_by,
     make_upgradable,
     sql,
-    unannounced,
 )
 from tests.support.tripwires import DATABASE, HOSTILE, MILD, OWNER, STEPS, as_owner
 from tests.testbed import control
@@ -32,7 +33,7 @@ pytestmark = pytest.mark.long
 SOURCE_PORT = 5433
 PARAMETERS = {"shared_buffers": "64MB", "max_wal_size": "256MB", "wal_level": "logical"}
 # The first step applies these: it takes over a database, and drops a role with odd privileges.
-SETTINGS = {
+SETTINGS: dict[str, Any] = {
     "postgresql_roles": {"app": {}, "shop": {}, "reader": {}, "former": {"state": "absent"}},
     "postgresql_databases": {
         "app": {},
@@ -79,17 +80,22 @@ def folder() -> Folder:
     return folder
 
 
-def prepare(task: str) -> None:
-    if task == "accidents":
+def prepare(folder: Folder, task: str, command: str) -> None:
+    if command == "pgha deploy -y":
+        databases = SETTINGS["postgresql_databases"]
+        shop = databases["shop"] | {"extensions": []}
+        folder.configure(postgresql_databases=databases | {"shop": shop})
+    elif task == "accidents":
         rows = "INSERT INTO public.orders (amount) SELECT generate_series(1, 9)"
         sql(as_owner(OWNER, f"{rows};\nDELETE FROM public.orders WHERE id > 1"), DATABASE)
-    elif task == "upgrade --test":
+    elif command == "pgha upgrade --major 18 --test":
         make_upgradable()
+        run(folder, "pgha backup")
 
 
 @each_of(STEPS)
-def test_a_task_succeeds_and_runs_no_code_of_an_owner_without_a_warning(
+def test_a_task_succeeds_and_runs_no_code_of_an_owner(
     folder: Folder, task: str, command: str
 ) -> None:
-    prepare(task)
-    assert unannounced(task, lambda: run(folder, command)) == set()
+    prepare(folder, task, command)
+    assert fired_by(lambda: run(folder, command)) == set()

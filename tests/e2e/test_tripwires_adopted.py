@@ -41,8 +41,8 @@ def describe_server(folder):
 
 
 @tripwires.each_of(ADOPTION_STEPS)
-def test_a_task_succeeds_and_runs_no_code_of_an_owner_without_a_warning(folder, task, command):
+def test_a_task_succeeds_and_runs_no_code_of_an_owner(folder, task, command):
     if task == "upgrade --major":
         tripwires.make_upgradable(folder.primary().removeprefix("shop-"))
         command = f"pgha backup && pgha upgrade --major 18 --test && {command}"
-    assert tripwires.unannounced(task, lambda: folder.run(command)) == set()
+    assert tripwires.fired_by(lambda: folder.run(command)) == set()

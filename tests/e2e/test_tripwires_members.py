@@ -5,7 +5,7 @@ import pytest
 from tests.e2e.support import deadlines, sites, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.sites import Site
-from tests.e2e.support.tripwires import CREATE_OWNER, SINCE_17, each_of, fill, sql, unannounced
+from tests.e2e.support.tripwires import CREATE_OWNER, SINCE_17, each_of, fill, fired_by, sql
 from tests.support.tripwires import DATABASE, HOSTILE, MEMBER_STEPS, MILD, OWNER
 from tests.testbed.hosts import STATE
 
@@ -73,4 +73,4 @@ def prepare(task):
 @each_of(MEMBER_STEPS)
 def test_a_task_succeeds_and_runs_no_code_of_an_owner(task, command):
     prepare(task)
-    assert unannounced(task, lambda: PARIS.run(command)) == set()
+    assert fired_by(lambda: PARIS.run(command)) == set()

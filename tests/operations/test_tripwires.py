@@ -10,6 +10,7 @@ import pytest
 from pgha.agents.findings import postgres as agent
 from pgha.agents.findings.model import Report, Settings
 from pgha.facts.each_database import EachDatabase
+from pgha.facts.owners_code import CodeInUpgrade
 from pgha.model.databases import ownership
 from pgha.model.postgres import session
 from pgha.model.sql import Statement, name_of
@@ -45,13 +46,6 @@ def test_every_task_runs_against_the_tripwires_or_has_a_reason():
     others = [task for tasks in tripwires.ELSEWHERE.values() for task in tasks]
     steps = (*tripwires.STEPS, *tripwires.MEMBER_STEPS, *tripwires.ADOPTION_STEPS)
     assert sorted([*{task for task, _ in steps}, *others]) == sorted(TASKS)
-
-
-def test_the_manual_lists_the_unsafe_tasks():
-    text = (ROOT / "docs/security.md").read_text().partition("## Code of a database's owner")[2]
-    rows = [line for line in text.partition("\n## ")[0].splitlines() if line.startswith("| `pgha")]
-    for task in tripwires.UNSAFE:
-        assert any(all(word in row for word in task.split()) for row in rows), task
 
 
 def test_whatever_starts_psql_uses_the_options():
@@ -225,3 +219,14 @@ def test_findings_and_their_repairs_run_no_code_as_the_superuser(wired):
         assert is_for_superuser or f"`pgha psql {session.dbname(DATABASE)}`" in hint
         wired.sql(statement if is_for_superuser else as_owner(OWNER, statement))
         assert wired.fired() == set(), hint
+
+
+@needs_postgres
+def test_an_upgrade_is_refused_until_the_code_that_it_names_is_dropped(wired):
+    def named():
+        command = CodeInUpgrade().command(f"{wired.server.bin}/psql", wired.server.port)
+        return CodeInUpgrade().process(wired.shell(command.get_raw_value()))
+
+    assert named()
+    wired.sql(tripwires.BEFORE_UPGRADE)
+    assert (named(), wired.fired()) == ([], set())

@@ -19,17 +19,34 @@ HOSTILE = {
     "datestyle": "German",
 }  # fmt: skip
 
+# What an administrator drops when a major upgrade has named it. The other tripwires stay.
+BEFORE_UPGRADE = """
+DROP FUNCTION IF EXISTS public.trip(text, int), public.same, public.as_text(public.mood),
+    public.as_json(public.mood), public.as_text(public.moods), public.as_json(public.moods) CASCADE;
+DROP DOMAIN IF EXISTS public.amount CASCADE;
+"""
+
+
+def refused(command: str, code: str) -> str:
+    """Return a step that succeeds if a command fails, and names some code."""
+    return f'! output=$({command} 2>&1) && echo "$output" && echo "$output" | grep -F {code}'
+
+
+_SIZES = "SELECT max(pg_total_relation_size(oid)) FROM pg_class"
 _ODD = f"--database {shlex.quote(DATABASE)}"
 _ACCIDENT = "$(pgha accidents orders | tail -n 1 | grep -oE -e '--before [^ ]+')"
 _RESTORE = "$(pgha restore --undo 2>&1 | grep -oE '[0-9]{8}T[0-9]{6}Z')"  # its hint has the name
 # What tests/e2e/test_tripwires.py runs, in this order: a task, and its command.
 STEPS = [
-    ("deploy", "pgha deploy -y"),
+    ("deploy", refused("pgha deploy -y", "citext")),
+    ("deploy", "pgha deploy -y"),  # without that extension
     ("status", "pgha status"),
     ("check", "pgha check"),
     ("drift", "pgha drift || [ $? = 3 ]"),  # the settings cannot name OWNER
     ("top", "pgha top && pgha top --queries"),
     ("psql", f"pgha psql {shlex.quote(DATABASE + ' too')} -c '\\! echo $PSQL_HISTORY' | grep null"),
+    ("psql", f"pgha psql app -c '{_SIZES}' -c 'TABLE recent'"),
+    ("psql", f"pgha psql --superuser app -c '{_SIZES}'"),
     ("backup", "pgha backup"),
     ("test-backup", "pgha test-backup"),
     ("accidents", "pgha accidents | grep public.orders"),
@@ -54,7 +71,8 @@ STEPS = [
     ("import --finish", "pgha import --finish -y"),
     ("restart", "pgha restart node1 -y"),
     ("upgrade", "pgha upgrade -y"),
-    ("upgrade --test", "pgha upgrade --major 18 --test"),
+    ("upgrade --test", refused("pgha upgrade --major 18 --test", "trip")),
+    ("upgrade --test", "pgha upgrade --major 18 --test"),  # after BEFORE_UPGRADE
     ("upgrade --major", "pgha upgrade --major 18 --confirm pgha"),
 ]  # fmt: skip
 _REPLICA = "$(pgha status | awk '/ streaming/ { name = $1 } END { print name }')"
@@ -85,11 +103,6 @@ ADOPTION_STEPS = [
     ("upgrade --major", "pgha upgrade --major 18 --confirm shop"),
     ("upgrade --keep", "echo postgresql_version = 18 >>group_data/all.py; pgha upgrade --keep -y"),
 ]
-# PostgreSQL leaves these no safe way. They warn, and docs/security.md lists them.
-UNSAFE = {
-    "restore-table --put-back", "import", "import --status", "import --switch", "import --back",
-    "upgrade --test", "upgrade --major",
-}  # fmt: skip
 # The other tasks, and why they need no step.
 ELSEWHERE = {
     "They open no session": {

@@ -10,12 +10,10 @@ from pgha.model.sql import name_of
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.upgrading import WITHOUT_ATTVER
 from tests.support import tripwires
-from tests.support.tripwires import OBJECTS, OWNER, as_owner
+from tests.support.tripwires import BEFORE_UPGRADE, OBJECTS, OWNER, as_owner
 
 CREATE_OWNER = f"CREATE ROLE {name_of(OWNER)} LOGIN"
 SINCE_17 = {"transaction_timeout": "1", "idle_session_timeout": "1"}
-# Even the unsafe tasks call none of these.
-SHADOWS = ("function", "operator", "catalog")
 
 
 def sql(statements: str, database: str = "postgres", host: str = "node1", port: int = 5432) -> str:
@@ -38,7 +36,7 @@ def fired() -> set[str]:
 
 def make_upgradable(host: str = "node1") -> None:
     for database in sql(session.DATABASES, host=host).split():
-        sql(f"\\connect -reuse-previous=on {database}\n{WITHOUT_ATTVER}", host=host)
+        sql(f"\\connect -reuse-previous=on {database}\n{WITHOUT_ATTVER}{BEFORE_UPGRADE}", host=host)
 
 
 def each_of(steps: Sequence[tuple[str, str]]) -> pytest.MarkDecorator:
@@ -46,14 +44,11 @@ def each_of(steps: Sequence[tuple[str, str]]) -> pytest.MarkDecorator:
     return pytest.mark.parametrize(("task", "command"), steps, ids=names)
 
 
-def unannounced(task: str, run: Callable[[], str]) -> set[str]:
-    """Run a task, and return the places that it has run as a superuser without a warning."""
+def fired_by(run: Callable[[], object]) -> set[str]:
+    """Run a task, and return the places that it has run as a superuser."""
     try:
-        output = " ".join(run().split())
+        run()
     finally:
         places = fired()
         print("ran as the superuser:", sorted(places))
-    if task not in tripwires.UNSAFE:
-        return places
-    assert "can run code of a database's owner as the superuser" in output
-    return {place for place in places if place.startswith(SHADOWS)}
+    return places
