@@ -3,13 +3,14 @@
 -- Tables with their partitions and children. `manager` is what would not accept a new table. pg_dump may load a
 -- partition by a hash through its top table, where it is not attached yet. `direct_query` returns its rows instead.
 CREATE FUNCTION pg_temp.family(tables oid[])
-RETURNS TABLE (id int8, name text, is_top bool, manager text, remark text, direct_query text) LANGUAGE sql AS $$
+RETURNS TABLE (id int8, name text, is_top bool, owner name, manager text, remark text, direct_query text) LANGUAGE sql AS $$
     WITH RECURSIVE member AS (
         SELECT oid FROM pg_class WHERE oid = ANY (tables) AND relkind IN ('r', 'p')
         UNION SELECT inhrelid FROM pg_inherits JOIN member ON inhparent = oid
     )
     SELECT oid::int8, oid::regclass::text,
         NOT EXISTS (SELECT FROM pg_inherits WHERE inhrelid = c.oid AND inhparent IN (TABLE member)),
+        pg_get_userbyid(relowner),
         CASE WHEN oid IN (SELECT srrelid FROM pg_subscription_rel) THEN 'a subscription'
             WHEN relnamespace::regnamespace::text = '_timescaledb_internal' THEN 'TimescaleDB'
             WHEN (tableoid, oid) IN (SELECT classid, objid FROM pg_depend WHERE deptype = 'e')

@@ -79,7 +79,7 @@ BEGIN
     GET DIAGNOSTICS number = ROW_COUNT;
     EXECUTE format('SELECT (SELECT count(*) FROM versions) - (SELECT count(*) FROM %s) + count(*)'
         ' FROM %s WHERE pgha_version IS NULL', shape.source, lost) INTO added;
-    RETURN CASE WHEN number > 0 THEN to_jsonb(shape) || jsonb_build_object('copy', lost::regclass::int8, 'added', added) END;
+    RETURN CASE WHEN number > 0 THEN to_jsonb(shape) || jsonb_build_object('lost', lost, 'copy', lost::regclass::int8, 'added', added) END;
 END $$;
 
 -- On the primary --------------------------------------------------------------------------------
@@ -125,16 +125,45 @@ CREATE TEMP TABLE staged (
     relation regclass, lost text, key text, same_key text, added int8, is_only_read bool,
     comparison text, insertion text, reset text);
 
--- Create the temporary table for the old rows; return the query that the copy fills it with.
-CREATE FUNCTION pg_temp.stage(shape jsonb) RETURNS text LANGUAGE plpgsql AS $$
+-- The objects whose code may run, and the owners of the tables to write, superusers last. A foreign key can update
+-- the other tables, whose triggers stay enabled.
+CREATE FUNCTION pg_temp.work(tables jsonb, lost jsonb) RETURNS jsonb LANGUAGE sql AS $$
+    WITH compared AS (
+        SELECT pg_temp.today(shape) AS id, (shape -> 'is_only_read')::bool AS is_only_read,
+            lost @> jsonb_build_array(jsonb_build_object('id', shape -> 'id')) AS is_lost
+        FROM jsonb_array_elements(tables) shape
+    ), used AS (
+        SELECT oid AS id, relowner, relrowsecurity, is_only_read, is_lost IS TRUE AS is_lost FROM pg_class LEFT JOIN compared ON oid = id
+        WHERE is_lost OR oid IN (SELECT parent FROM foreign_keys WHERE child IN (SELECT id FROM compared WHERE is_lost))
+    )
+    SELECT jsonb_build_object(
+        'owners', ARRAY(
+            SELECT rolname FROM used JOIN pg_roles r ON r.oid = relowner
+            WHERE is_lost AND is_only_read = (SELECT bool_and(is_only_read) FROM used WHERE is_lost) ORDER BY rolsuper, rolname),
+        'has_row_security', (SELECT bool_or(relrowsecurity) FROM used),
+        'objects', ARRAY(
+            SELECT pg_temp.object('pg_class'::regclass, id, 1 + is_lost::int) FROM used
+            UNION ALL SELECT pg_temp.object(t.tableoid, t.oid, 1) FROM pg_trigger t
+            JOIN compared ON id = coalesce(pg_partition_root(tgrelid), tgrelid) AND NOT is_lost AND NOT is_only_read
+            WHERE NOT tgisinternal AND EXISTS (
+                SELECT FROM pg_constraint WHERE conrelid = id AND confupdtype IN ('c', 'n', 'd'))))
+$$;
+
+-- The query with which the copy fills the temporary table for the old rows.
+CREATE FUNCTION pg_temp.old_rows(shape jsonb) RETURNS text LANGUAGE sql AS $$
+    SELECT format('SELECT pgha_version, pgha_digest, pgha_parents, NULL, NULL, %s FROM %s', string_agg(old_name, ', '), shape ->> 'lost')
+    FROM pg_temp.columns(shape)
+$$;
+
+-- Create that table.
+CREATE FUNCTION pg_temp.stage(shape jsonb) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     relation regclass := pg_temp.today(shape);
     live text := (SELECT source FROM shapes WHERE id = relation::int8);
     lost text := 'lost_' || (shape ->> 'id');
     list record;
 BEGIN
-    SELECT string_agg(old_name, ', ') AS old_names,
-        string_agg('t.' || name, ', ') AS live, string_agg('l.' || name, ', ') AS old,
+    SELECT string_agg('t.' || name, ', ') AS live, string_agg('l.' || name, ', ') AS old,
         string_agg(name, ', ') FILTER (WHERE is_inserted) AS inserted,
         string_agg(format('%s = l.%1$s', name), ', ') FILTER (WHERE is_updated) AS updated,
         string_agg('l.' || name, ', ') FILTER (WHERE was_key) AS key,
@@ -157,7 +186,6 @@ BEGIN
         $sql$, lost, list.live, list.old, live, list.same_key),
         format('INSERT INTO %s (%s) OVERRIDING SYSTEM VALUE SELECT %2$s FROM %s l WHERE true', relation, list.inserted, lost),
         format('UPDATE %s t SET %s FROM %s l WHERE %s', live, list.updated, lost, list.same_key));
-    RETURN format('SELECT pgha_version, pgha_digest, pgha_parents, NULL, NULL, %s FROM pgha_lost_rows.%s', list.old_names, lost);
 END $$;
 
 -- A foreign key compares only values. So it would accept an old order for the new customer that has got the

@@ -4,7 +4,6 @@
 -- table to its new name. Their definitions are read before it moves, and run again afterwards.
 
 CREATE TEMP TABLE old_relations (id oid, name text, kind "char", is_top bool);
-CREATE TEMP TABLE users (description text, statement text, fallback text);
 CREATE TEMP TABLE kept (line text);
 CREATE TEMP TABLE problems (object text, problem text);
 
@@ -39,11 +38,10 @@ SELECT r.tableoid, r.oid, format('ALTER PUBLICATION %I ADD TABLE ONLY %s %s %s',
     'WHERE (' || pg_get_expr(prqual, prrelid) || ')')
 FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid;
 
--- `names` are those of the restored indexes and sequences. Tables move to the schema `aside`.
-CREATE FUNCTION pg_temp.set_aside(tables oid[], names text[], aside text) RETURNS void LANGUAGE plpgsql AS $$
+-- Lock the tables that will move.
+CREATE FUNCTION pg_temp.lock(tables oid[]) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     command text;
-    old record;
 BEGIN
     INSERT INTO old_relations SELECT id, name, 'r', is_top FROM pg_temp.family(tables);
     tables := ARRAY(SELECT id FROM old_relations);
@@ -52,18 +50,37 @@ BEGIN
     END LOOP;
     INSERT INTO old_relations SELECT oid, oid::regclass, relkind, false
     FROM pg_class JOIN pg_temp.parts(tables) ON (class::oid, id::oid) = (tableoid, oid) WHERE relkind = 'S';
-    INSERT INTO users SELECT pg_describe_object(classid, objid, 0), statement,
-        CASE WHEN classid = 'pg_constraint'::regclass THEN statement || ' NOT VALID' END
-    FROM dependents d, LATERAL (SELECT statement FROM definitions WHERE (classid, objid) = (d.classid, d.objid) OFFSET 0) s;
+END $$;
 
-    -- A kept table must not be read through its parent, restrict other tables, or be published.
-    FOREACH command IN ARRAY ARRAY(
-        SELECT format(CASE WHEN relispartition THEN 'ALTER TABLE %s DETACH PARTITION %s' ELSE 'ALTER TABLE %2$s NO INHERIT %1$s' END,
-            inhparent::regclass, inhrelid::regclass)
-        FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhrelid = ANY (tables) AND inhparent <> ALL (tables)
-    ) LOOP
-        EXECUTE command;
-    END LOOP;
+-- The steps that let the users of the old tables use the new ones. A foreign key reads the rows of its tables.
+CREATE TEMP VIEW users AS
+SELECT pg_temp.owner(classid, objid) AS owner, statement, pg_describe_object(classid, objid, 0) AS description,
+    CASE WHEN is_key THEN statement || ' NOT VALID' END AS fallback,
+    pg_temp.object(classid, objid, 0) || ARRAY(
+        SELECT pg_temp.object(refclassid, refobjid, CASE WHEN is_key THEN 1 ELSE 2 END) FROM pg_depend WHERE (classid, objid) = (d.classid, d.objid)
+            AND refclassid = CASE WHEN is_key THEN 'pg_class' ELSE 'pg_type' END::regclass) AS objects
+FROM dependents d, LATERAL (
+    SELECT statement, classid = 'pg_constraint'::regclass AS is_key FROM definitions WHERE (classid, objid) = (d.classid, d.objid) OFFSET 0) s;
+
+-- A kept table must not be read through its parent. These steps evaluate the parent's partition key.
+CREATE TEMP VIEW detachments AS
+SELECT pg_temp.owner(c.tableoid, CASE WHEN relispartition THEN inhparent ELSE inhrelid END) AS owner,
+    format(CASE WHEN relispartition THEN 'ALTER TABLE %s DETACH PARTITION %s' ELSE 'ALTER TABLE %2$s NO INHERIT %1$s' END,
+        inhparent::regclass, inhrelid::regclass) AS statement,
+    ARRAY(SELECT pg_temp.object(c.tableoid, id, relispartition::int) FROM (
+        SELECT inhparent UNION SELECT inhrelid UNION SELECT conrelid FROM pg_constraint WHERE confrelid = inhrelid AND relispartition
+    ) tables (id) WHERE id <> inhrelid OR NOT relispartition) AS objects
+FROM pg_inherits JOIN pg_class c ON oid = inhrelid
+WHERE inhrelid IN (SELECT id FROM old_relations) AND inhparent NOT IN (SELECT id FROM old_relations);
+
+-- `names` are those of the restored indexes and sequences. Tables move to the schema `aside`.
+CREATE PROCEDURE pg_temp.set_aside(names text[], aside text) LANGUAGE plpgsql AS $$
+DECLARE
+    tables oid[] := ARRAY(SELECT id FROM old_relations WHERE kind = 'r');
+    command text;
+    old record;
+BEGIN
+    -- A kept table must not restrict other tables, or be published.
     FOREACH command IN ARRAY ARRAY(
         SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', conrelid::regclass, conname) FROM pg_constraint
         WHERE contype = 'f' AND conparentid = 0 AND ARRAY[conrelid, confrelid] && tables
@@ -106,37 +123,9 @@ BEGIN
     END IF;
 END $$;
 
--- Run statements; return the error, or NULL. A busy table is no reason to do without an object.
-CREATE FUNCTION pg_temp.try(statement text, creator text) RETURNS text LANGUAGE plpgsql AS $$
+-- List what still uses the old tables, and continue their sequences.
+CREATE PROCEDURE pg_temp.finish() LANGUAGE plpgsql AS $$
 BEGIN
-    EXECUTE format('SET ROLE %I; %s', creator, statement);
-    RETURN NULL;
-EXCEPTION
-    WHEN lock_not_available OR deadlock_detected THEN RAISE;
-    WHEN OTHERS THEN RETURN SQLERRM;
-END $$;
-
--- Attach partitions, let the users of the old tables use the new ones, and create the dropped objects in `attempts`.
-CREATE PROCEDURE pg_temp.reconnect(links jsonb, attempts jsonb, creator text) LANGUAGE plpgsql AS $$
-DECLARE
-    attempt users;
-    error text;
-BEGIN
-    FOR attempt IN SELECT * FROM jsonb_populate_recordset(NULL::users, links)
-        UNION ALL TABLE users UNION ALL SELECT * FROM jsonb_populate_recordset(NULL::users, attempts)
-    LOOP
-        error := pg_temp.try(attempt.statement, creator);
-        CONTINUE WHEN error IS NULL;
-        IF links @> jsonb_build_array(attempt) AND EXISTS (TABLE old_relations) THEN
-            RAISE '%', error; -- the parent would lose a partition that it has now
-        END IF;
-        IF attempt.fallback IS NOT NULL AND pg_temp.try(attempt.fallback, creator) IS NULL THEN
-            error := 'is NOT VALID, because some rows refer to missing ones. Correct them, then run VALIDATE CONSTRAINT';
-        ELSE
-            error := format('could not be created: %s', error) || coalesce('. It was: ' || attempt.fallback, '');
-        END IF;
-        INSERT INTO problems VALUES (attempt.description, error);
-    END LOOP;
     INSERT INTO problems SELECT pg_describe_object(classid, objid, 0), 'still uses the kept table: create it again' FROM dependents;
     UPDATE problems SET object = replace(object, 'rule _RETURN on ', '');
 

@@ -127,6 +127,27 @@ def test_no_later_change_is_overwritten(before: Counter[str]) -> None:
     ]
 
 
+def test_code_of_an_owner_gains_no_rights(before: Counter[str]) -> None:
+    sql("""
+        SET ROLE app;
+        CREATE FUNCTION who() RETURNS bool LANGUAGE plpgsql AS 'BEGIN
+            IF current_user <> ''app'' THEN CREATE TABLE public.gained (); END IF; RETURN true;
+        END';
+        CREATE TABLE t (id int CHECK (public.who())); INSERT INTO t VALUES (1)
+    """)
+    restore("t", accident("DROP TABLE t"), "--put-back")
+    state = "TABLE t; SELECT count(*) FROM pg_class WHERE relname = 'gained'"
+    assert sql(state).split() == ["1", "0"]
+    sql("ALTER TABLE t OWNER TO postgres")
+    moment = accident("DROP TABLE t")
+    output = restore("t", moment, "--put-back", status=1)
+    assert "function public.who(), of app" in output
+    assert "add --anyway" in output
+    restore("t", moment, "--put-back", "--anyway")
+    assert sql(state).split() == ["1", "1"]
+    assert sql("SELECT count(*) FROM pg_roles WHERE rolname ~ '^pgha_put_back'") == "0"
+
+
 def test_a_dropped_database_returns(before: Counter[str]) -> None:
     sql("ALTER DATABASE shop CONNECTION LIMIT 9; ALTER DATABASE shop SET work_mem = '7MB'")
     moment = accident("DROP DATABASE shop", "postgres")

@@ -7,7 +7,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from pgha.operations import sessions
+from pgha.model.tasks import TASKS
+from pgha.operations import guards, sessions
 from pgha.operations.sessions.put_back import rows
 from tests.oracle.scene import Scene
 from tests.support import wal_search
@@ -29,6 +30,8 @@ def scene():
     ):
         own = Scene(server)
         patches.setattr(sessions, "start", start)
+        task = TASKS["restore-table --put-back"]
+        patches.setattr(guards, "run", Mock(task=lambda: task, options=lambda: own.options))
         patches.setattr(rows, "restored", own.restored)
         patches.setattr("pgha.operations.util.screen.terminal", StringIO)
         patches.setattr(rows, "tell", own.warnings.append)

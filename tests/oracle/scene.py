@@ -7,6 +7,7 @@ import csv
 from contextlib import closing, contextmanager, redirect_stdout
 from io import StringIO
 from itertools import count
+from types import SimpleNamespace
 from typing import Any, cast
 
 from pgha.facts.catalog import CatalogRows
@@ -16,6 +17,12 @@ from pgha.operations.sessions.psql import Tools
 from pgha.operations.sessions.put_back import rows, tables
 from tests.support import wal_search
 
+# The product disarms the functions in a copy. Here, copies are used again.
+FUNCTIONS = "CREATE TEMP TABLE functions AS SELECT * FROM pg_proc WHERE oid > 16383"
+REARM = """UPDATE pg_proc p SET (provolatile, prolang, prosrc, prosqlbody) =
+(f.provolatile, f.prolang, f.prosrc, f.prosqlbody) FROM functions f
+WHERE f.oid = p.oid AND f.prosrc <> p.prosrc"""
+
 
 class Scene:
     """A server with the database live, and its copies before, after and later."""
@@ -23,6 +30,7 @@ class Scene:
     def __init__(self, server):
         self.server, self._segment, self._stamps = server, "", count()
         self.after, self.warnings = "after", list[str]()
+        self.options = SimpleNamespace(anyway=None)
 
     def sql(self, script, database="live"):
         return self.server.sql(script, database=database)
@@ -64,8 +72,17 @@ class Scene:
         with closing(opened.session):
             yield opened
 
+    @contextmanager
+    def lent(self, name):
+        with self.database(name) as copy, self.database(name) as saved:
+            saved.session.run(FUNCTIONS)
+            try:
+                yield copy
+            finally:
+                saved.session.run(REARM)
+
     def restored(self, _, target, *__):
-        return self.database("before" if target.kind == "before" else self.after)
+        return self.lent("before" if target.kind == "before" else self.after)
 
     def lost_rows(self, *names):
         """Put rows back, and return their states by table and key."""
@@ -80,7 +97,7 @@ class Scene:
         """Put tables back, and return the part of the report with what was not done."""
         report = StringIO()
         with (
-            self.database("before") as copy,
+            self.lent("before") as copy,
             self.database("live") as live,
             redirect_stdout(report),
         ):

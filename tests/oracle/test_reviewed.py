@@ -3,6 +3,7 @@
 import pytest
 
 from pgha.model.errors import ClusterError
+from pgha.model.procedures.restore import contents
 from tests.support.local_postgres import needs_postgres
 
 pytestmark = [pytest.mark.slow, needs_postgres]
@@ -118,3 +119,14 @@ def test_a_partition_with_partitions_and_a_primary_key(scene):
         "DROP TABLE part",
     )
     assert (scene.put_back("part"), scene.sql("TABLE t")) == ("", "1")
+
+
+def test_the_order_of_what_an_index_needs_does_not_matter():
+    entries = contents.parse(
+        "1; 1259 1 TABLE s top o\n2; 1259 2 TABLE s part o\n3; 1259 3 TABLE s leaf o\n"
+        "4; 1259 4 INDEX s top_key o\n5; 1259 5 INDEX s part_key o\n6; 1259 6 INDEX s leaf_key o\n"
+        "7; 0 0 INDEX ATTACH s leaf_key o\n;\tdepends on: 4 5 6 2 3\n"
+        "8; 0 0 INDEX ATTACH s part_key o\n;\tdepends on: 4 5 1 2\n"
+    )
+    plan = contents.plan(entries, {(1259, oid) for oid in (2, 3, 5, 6)}, set(), set())
+    assert [entry.number for entry in plan.required] == [2, 3, 5, 6, 7]

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from pgha.model.errors import ClusterError
-from pgha.model.postgres import session
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.text import some
 from pgha.operations import sessions
@@ -17,7 +16,7 @@ from pgha.operations.procedures.restore.tables import suffix
 from pgha.operations.sessions.copies.copy import Database, on_primary, restored
 from pgha.operations.sessions.psql import LOCK_TIMEOUT, SessionError
 from pgha.operations.sessions.put_back import database, rows, tables
-from pgha.operations.util.screen import tell, warn
+from pgha.operations.util.screen import tell
 
 NAME_BYTES = 63
 
@@ -39,7 +38,6 @@ class Request:
 
 
 def restore(source: BackupSource, request: Request) -> None:
-    warn(session.warning("This restore"))
     node = sessions.member(source.host)
     live = on_primary(sessions.primary(), request.database)
     if not request.tables:

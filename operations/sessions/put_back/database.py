@@ -1,20 +1,27 @@
 """Load a whole database of the copy into the cluster, under its own name or a new one."""
 
 from contextlib import closing
+from itertools import accumulate
 
 import click
 
 from pgha.model.errors import ClusterError
 from pgha.model.sql import literal, name_of
 from pgha.model.text import printable, size
-from pgha.operations.sessions.copies.copy import Database
-from pgha.operations.util.screen import show, step
+from pgha.operations.sessions.copies.copy import Database, sql
+from pgha.operations.sessions.put_back import definitions, owners, tables
+from pgha.operations.sessions.put_back.owners import PER_TRANSACTION
+from pgha.operations.util.screen import Line, show, step
 
 # Until it is complete, a database has this comment, and only superusers can connect to it.
 UNFINISHED = "pgha is restoring this database"
 PROPERTIES = """
 SELECT datconnlimit, shobj_description(oid, 'pg_database') AS comment, pg_database_size(oid) AS size
 FROM pg_database WHERE datname = {}
+"""
+RELATIONS = """
+SELECT oid::int8 AS id, oid::regclass::text AS name, pg_get_userbyid(relowner) AS owner
+FROM pg_class WHERE relkind IN ('r', 'S') AND relpersistence <> 't' AND oid >= 16384
 """
 
 
@@ -23,8 +30,8 @@ def make_room(live: Database) -> None:
     with closing(live.other().session) as session:
         session.run(
             "SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database"
-            f" WHERE datconnlimit = 0 AND shobj_description(oid, 'pg_database') = '{UNFINISHED}'"
-            " \\gexec\n"
+            f" WHERE datconnlimit IN (0, {owners.NO_LIMIT})"
+            f" AND shobj_description(oid, 'pg_database') = '{UNFINISHED}' \\gexec\n"
         )
         if session.rows(PROPERTIES.format(literal(live.name))):
             raise ClusterError(
@@ -46,14 +53,46 @@ def load(copy: Database, live: Database) -> None:
         if copy.name != live.name:
             session.run(f"ALTER DATABASE {name_of(copy.name)} RENAME TO {name}")
         session.run(_properties(name, 0, UNFINISHED))
-    dump = copy.other(live.name).command("pg_dump", "--create", "--no-subscriptions")
-    with step("load the database") as line:
-        shared.feed(copy.output(dump), line)
-    with step("analyze"):
-        shared.run(f"ANALYZE; {_properties(name, old['datconnlimit'], old['comment'])}")
+    renamed = copy.other(live.name)
+    with step("load the database") as line, closing(renamed.session):
+        _fill(renamed, live, line)
+    with step("analyze"), closing(live.session):
+        live.session.run("ANALYZE")  # PostgreSQL itself changes to each table's owner for this
+    shared.run(_properties(name, old["datconnlimit"], old["comment"]))
     what = "is back" if copy.name == live.name else f"is loaded as {live.name}"
     click.echo(f"\nThe database {copy.name} {what}, with {size(old['size'])}.")
     show("Left out:", map(printable, left_out))
+
+
+def _fill(copy: Database, live: Database, line: Line) -> None:
+    """Create the database. Each transaction needs a login of its own."""
+    copy.session.run(sql("owners"))
+    sections = ("--section=pre-data", "--section=post-data")
+    dump = definitions.Dump(copy, "--create", "--no-subscriptions", *sections)
+    before, after = dump.around_rows([*dump.entries.values()])
+    with closing(live.other().session) as session:
+        session.feed(dump.database(), line)
+
+    def run(steps: list[owners.Step]) -> None:
+        while steps:
+            sizes = accumulate(each.size for each in steps)
+            number = sum(total <= PER_TRANSACTION for total in sizes)
+            with owners.logged_in(copy, live) as login:
+                login.run(steps[:number])
+                login.commit()
+            steps = steps[number:]
+
+    run(before)
+    relations = copy.session.rows(f"{RELATIONS} ORDER BY relowner")
+    for start in range(0, len(relations), PER_TRANSACTION):
+        with owners.logged_in(copy, live) as login:
+            for own in tables.by_owner(relations[start : start + PER_TRANSACTION]):
+                tables.become_owner(copy, login, own)
+                login.session.feed(definitions.rows(copy, [each["name"] for each in own]), line)
+            login.commit()
+    large_objects = copy.command("pg_dump", "--section=data", "--exclude-table-data=*.*")
+    live.session.feed(copy.output(large_objects), line)
+    run(after)
 
 
 def _properties(name: str, limit: int, comment: str | None) -> str:

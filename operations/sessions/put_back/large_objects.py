@@ -4,10 +4,11 @@ from collections.abc import Sequence
 
 from pgha.model.sql import array
 from pgha.operations.sessions.copies.copy import Database, sql
+from pgha.operations.sessions.psql import Session
 from pgha.operations.util.screen import step
 
 
-def put_back(copy: Database, live: Database, tables: Sequence[int]) -> int:
+def put_back(copy: Database, live: Session, tables: Sequence[int]) -> int:
     """Create the missing large objects that tables of the copy refer to; return their number."""
     used = copy.session.value(f"""
         SELECT string_agg(format('SELECT %I::oid FROM %s', attname, attrelid::regclass), ' UNION ')
@@ -17,7 +18,7 @@ def put_back(copy: Database, live: Database, tables: Sequence[int]) -> int:
     """)
     if not used:
         return 0
-    live.session.run(
+    live.run(
         "CREATE TEMP TABLE large_objects (id oid, owner regrole, acl aclitem[]);"
         " CREATE TEMP TABLE large_object_pages (id oid, number int, data bytea)"
     )
@@ -26,6 +27,6 @@ def put_back(copy: Database, live: Database, tables: Sequence[int]) -> int:
     )
     pages = f"SELECT * FROM pg_largeobject WHERE loid IN ({used})"
     with step("load large objects") as line:
-        copy.send(objects, live.session, "large_objects", line)
-        copy.send(pages, live.session, "large_object_pages", line)
-        return int(live.session.run(sql("large_objects")))
+        copy.send(objects, live, "large_objects", line)
+        copy.send(pages, live, "large_object_pages", line)
+        return int(live.run(sql("large_objects")))

@@ -1,34 +1,30 @@
 """Put whole tables back into the live database, in one transaction."""
 
-import json
-from collections.abc import Iterator, Sequence
-from dataclasses import asdict
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import groupby
 from typing import Any
 
 import click
 
 from pgha.model.errors import ClusterError
-from pgha.model.sql import array, literal
-from pgha.model.systems.platforms import version_of
+from pgha.model.sql import array
 from pgha.model.text import count, printable, some
 from pgha.operations.sessions.copies.copy import Database, naming_search_path, sql
-from pgha.operations.sessions.put_back import choice, definitions, large_objects
+from pgha.operations.sessions.psql import Session
+from pgha.operations.sessions.put_back import choice, definitions, large_objects, owners
 from pgha.operations.sessions.put_back.definitions import Definitions
-from pgha.operations.util.screen import show, step, warn
+from pgha.operations.sessions.put_back.owners import SUPERUSER, Login, Step
+from pgha.operations.util.screen import Line, show, step, warn
 
-# Other sessions wait behind a lock that is not granted yet.
-LOCK_TIMEOUT = "SET LOCAL lock_timeout = '30s'"
-# The default privileges of postgres would add privileges that the tables did not have. So a role
-# without any creates them. It ends with the transaction, and no other session ever sees it.
-CREATOR = "pgha_put_back"
 MOST_LINES = 15
 
 
 def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -> None:
     with step("read the definitions"):
         named, schemas = choice.tables(copy, live, texts), choice.schemas(copy, texts)
-        copy.session.run(sql("objects"))
-        live.session.run(sql("objects") + sql("set_aside"))
+        copy.session.run(sql("objects") + sql("owners"))
+        live.session.run(sql("objects"))
         tables = copy.session.rows(f"SELECT * FROM pg_temp.family({array(named, 'oid')})")
         oids, names = [table["id"] for table in tables], [table["name"] for table in tables]
         plan = definitions.of(copy, live, oids, [*schemas.values()])
@@ -46,62 +42,103 @@ def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -
             " Queries wait until it is done, and later changes are only in the kept table"
         )
     taken = copy.session.value(f"SELECT pg_temp.relation_names({array(oids, 'oid')})")
-    live.session.run(
-        f"BEGIN; {LOCK_TIMEOUT}; CREATE ROLE {CREATOR} SUPERUSER;"
-        f" SELECT pg_temp.set_aside({present}, {array(taken)}, 'replaced_{stamp}')"
-    )
-    _create(copy, live, plan, tables)
-    live.session.run(
-        "INSERT INTO problems SELECT 'index ' || name, 'is new, because the parent needs it'"
-        f" FROM unnest(pg_temp.relation_names({present})) name"
-        f" WHERE name <> ALL ({array(taken)})"
-    )
-    objects = large_objects.put_back(copy, live, oids)
-    live.session.run(f"RESET ROLE; REASSIGN OWNED BY {CREATOR} TO postgres; DROP ROLE {CREATOR}")
-    live.session.run("COMMIT")
+    owners.disarm(copy)
+    with owners.logged_in(copy, live) as login:
+        session = login.session
+        session.run(f"{sql('objects')}{sql('set_aside')} SELECT pg_temp.lock({present})")
+        users = [Step(**row) for row in session.rows("TABLE users")]
+        login.run([Step(**row) for row in session.rows("TABLE detachments")])
+        login.become(SUPERUSER)
+        session.run(f"CALL pg_temp.set_aside({array(taken)}, 'replaced_{stamp}')")
+        _create(copy, login, plan, tables, users, bool(replaced))
+        session.run(
+            "INSERT INTO problems SELECT 'index ' || name, 'is new, because the parent needs it'"
+            f" FROM unnest(pg_temp.relation_names({present})) name"
+            f" WHERE name <> ALL ({array(taken)})"
+        )
+        objects = large_objects.put_back(copy, session, oids)
+        problems = {row["object"]: row["problem"] for row in session.rows("TABLE problems")}
+        kept = [row["line"] for row in session.rows("TABLE kept")]
+        login.commit()
     tops = [table for table in tables if table["is_top"]]
-    with step("analyze"):
+    with step("analyze"):  # PostgreSQL itself changes to each table's owner for this
         live.session.run("".join(f"ANALYZE {table['name']};" for table in tops))
-    _report(copy, live, tops, plan, objects)
+    _report(copy, live, tops, plan, objects, problems, kept)
 
 
 @naming_search_path()
-def _create(copy: Database, live: Database, plan: Definitions, tables: Sequence[Any]) -> None:
-    session, names = live.session, [table["name"] for table in tables]
+def _create(
+    copy: Database, login: Login, plan: Definitions, tables: Sequence[Any], users: list[Step],
+    replaces: bool,
+) -> None:  # fmt: skip
     with step("load the rows") as line:
-        if any(name.startswith("public.") for name in names):
-            session.run("CALL pg_temp.create_public()")
-        session.run(f"SET ROLE {CREATOR}; {plan.before}")
-        for table in (table for table in tables if table["direct_query"]):
-            copy.send(table["direct_query"], session, table["name"], line)
-            names.remove(table["name"])
-        if names:  # without any, pg_dump would take all tables
-            session.feed(_dump_rows(copy, names), line)
+        if any(table["name"].startswith("public.") for table in tables):
+            login.session.run("CALL pg_temp.create_public()")
+        login.run(plan.before)
+        for own in by_owner(tables):
+            become_owner(copy, login, own)
+            _load(copy, login.session, own, line)
     with step("create indexes and keys"):
-        session.run(f"{LOCK_TIMEOUT}; SET ROLE {CREATOR}; {plan.after}")
-        links, attempts = (
-            literal(json.dumps([*map(asdict, each)])) for each in (plan.links, plan.attempts)
+        login.run(plan.after)
+        # After a failure, the parent would lose a partition that it has now.
+        links = [replace(link, description="") for link in plan.links] if replaces else plan.links
+        attempts, problems = [*links, *users, *plan.attempts], []
+        for attempt, error in zip(attempts, login.run(attempts), strict=True):
+            if error:
+                problems.append([attempt.description, _fall_back(login, attempt, error)])
+        login.become(SUPERUSER)
+        login.session.run(
+            "INSERT INTO problems SELECT p ->> 0, p ->> 1"
+            f" FROM jsonb_array_elements({owners.as_json(problems)}) p; CALL pg_temp.finish()"
         )
-        session.run(f"CALL pg_temp.reconnect({links}, {attempts}, '{CREATOR}')")
 
 
-def _dump_rows(copy: Database, names: Sequence[str]) -> Iterator[bytes]:
-    dump = copy.command("pg_dump", "--data-only", "--strict-names")
-    if version_of(copy.tools.bin) < 17:  # without --filter
-        return copy.output(f"xargs -0 {dump}", "".join(f"--table={name}\0" for name in names))
-    patterns = (name.replace("\\", "\\\\").replace("\n", "\\n") for name in names)
-    return copy.output(f"{dump} --filter=-", "".join(f"include table {p}\n" for p in patterns))
+def _fall_back(login: Login, attempt: Step, error: str) -> str:
+    """Run the fallback of a step that has failed, and return the problem that remains."""
+    if not attempt.fallback:
+        return f"could not be created: {error}"
+    if login.run([replace(attempt, statement=attempt.fallback)]) != [None]:
+        return f"could not be created: {error}. It was: {attempt.fallback}"
+    return (
+        "is NOT VALID, because some rows refer to missing ones."
+        " Correct them, then run VALIDATE CONSTRAINT"
+    )
+
+
+def by_owner(tables: Sequence[Any]) -> list[list[Any]]:
+    ordered = sorted(tables, key=lambda table: str(table["owner"]))
+    return [[*own] for _, own in groupby(ordered, lambda table: table["owner"])]
+
+
+def become_owner(copy: Database, login: Login, tables: Sequence[Any]) -> None:
+    """Take the rights for filling some tables of one owner, which may be unable to reach them."""
+    objects = copy.session.value(
+        "SELECT jsonb_agg(pg_temp.object('pg_class'::regclass, id, 2))"
+        f" FROM unnest({array([table['id'] for table in tables], 'oid')}) id"
+    )
+    role = login.role_for(tables[0]["owner"])
+    owners.refuse_code(role, login.code(role, objects))
+    login.become(role, objects)
+
+
+def _load(copy: Database, session: Session, tables: Sequence[Any], line: Line) -> None:
+    for table in (table for table in tables if table["direct_query"]):
+        copy.send(table["direct_query"], session, table["name"], line)
+    if names := [table["name"] for table in tables if not table["direct_query"]]:
+        session.feed(definitions.rows(copy, names), line)
 
 
 def _report(
-    copy: Database, live: Database, tops: list[Any], plan: Definitions, objects: int
-) -> None:
+    copy: Database, live: Database, tops: list[Any], plan: Definitions, objects: int,
+    problems: dict[str, str], kept: list[str],
+) -> None:  # fmt: skip
     lines = []
     for table in tops:
         rows = count(copy.session.value(f"SELECT count(*) FROM {table['name']}"), "row")
         lines.append(f"{table['name']}: {rows}{table['remark']}")
-    problems = {row["object"]: row["problem"] for row in live.session.rows("TABLE problems")}
-    for each in definitions.missing(live, plan.expected):
+    if not live.session.value("to_regproc('pg_temp.has')"):  # a failed cleanup ends the session
+        live.session.run(sql("objects"))
+    for each in definitions.missing(live.session, plan.expected):
         problems.setdefault(each["description"], "is missing")
     others = [other for other in plan.others if other not in problems]
     if objects:
@@ -114,7 +151,6 @@ def _report(
     for name in published or ():
         problems[f"publication {name}"] = "has subscribers that need a new copy of the table"
     click.echo(f"\nThe database {live.name} has {count(len(tops), 'table')} back.")
-    kept = [row["line"] for row in live.session.rows("TABLE kept")]
     for heading, items in (("Tables:", lines), ("Also put back:", others)):
         more = [f"and {len(items) - MOST_LINES} more"] if len(items) > MOST_LINES else []
         show(heading, [*map(printable, items[:MOST_LINES]), *more])

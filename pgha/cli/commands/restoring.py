@@ -166,12 +166,12 @@ def _deploy_empty(target: str, as_of: str | None) -> None:
 @click.option(
     "--lost-rows", is_flag=True, help="Only the rows that the accident deleted or changed."
 )
-@options("database", "load", "repository", "as_of")
+@options("database", "load", "repository", "as_of", "anyway")
 @TIMELINE
 @YES
 def restore_table(
     tables: Sequence[str], at: str | None, before: str | None, puts_back: bool, lost_rows: bool,
-    database: str | None, load: str | None, yes: bool,
+    database: str | None, load: str | None, anyway: str | None, yes: bool,
     repository: str | None, as_of: str | None, timeline: int | None,
 ) -> None:  # fmt: skip
     """Restore tables, rows or a database, while the cluster keeps running.
@@ -196,7 +196,7 @@ def restore_table(
     as_of = _fixed(as_of)
     if puts_back or lost_rows or (load and not tables):
         moment, tables = parse_target(target), names.split(tables)
-        cluster = enter("restore-table --put-back", not yes)
+        cluster = enter("restore-table --put-back", not yes, anyway=anyway)
         name, folder = database or cluster.app.database, log.state_folder(inventory())
         request = put_back.Request(moment, name, tables, lost_rows, puts_back, folder)
         put_back.restore(own_repository(cluster, repository, as_of, timeline), request)

@@ -10,6 +10,11 @@ PUBLIC = (2615, 2200)
 ENTRY = re.compile(r"^(\d+); (\d+) (\d+) (.*)(?:\n;\tdepends on:(.*))?", re.MULTILINE)
 # These refer to other objects, which may have changed. A policy does, too, but it protects rows.
 OPTIONAL = ("FK CONSTRAINT ", "TRIGGER ", "RULE ", "STATISTICS ")
+# These run no code of an owner, which often could not run them.
+WITHOUT_CODE = ("ACL ", "DEFAULT ACL ", "PUBLICATION ", "BLOB", "LARGE OBJECT")
+# These check the rows of the tables that they need.
+CHECKS = ("FK CONSTRAINT ", "CHECK CONSTRAINT ", "TABLE ATTACH ")
+PG_CLASS = 1259
 
 
 @dataclass(frozen=True)
@@ -29,6 +34,11 @@ class Entry:
     def must_be_named(self) -> bool:
         """Return whether creating this would do harm: a table would be there without its rows."""
         return self.title.startswith(("TABLE ", "PUBLICATION - ", "EVENT TRIGGER "))
+
+    @property
+    def is_grant_in_schema(self) -> bool:
+        """Return whether these are the privileges of an object in a schema."""
+        return self.title.startswith("ACL ") and not self.title.startswith("ACL - ")
 
 
 @dataclass(frozen=True)
@@ -63,6 +73,18 @@ def parse(listing: str) -> dict[int, Entry]:
     return entries
 
 
+def subjects(entries: Mapping[int, Entry], entry: Entry) -> list[tuple[int, int, bool]]:
+    """Return the objects that an entry works on, its own first, and whether it reads their rows."""
+    if entry.title.startswith(WITHOUT_CODE):
+        return []
+    needs = [entries[need].object for need in entry.needs if need in entries]
+    catalog, oid = entry.object
+    own = [(catalog or PG_CLASS, oid)] if oid else needs[:1]
+    if entry.title.startswith(CHECKS):
+        return [(*each, True) for each in own + [need for need in needs if need[0] == PG_CLASS]]
+    return [(*each, entry.title.startswith("MATERIALIZED VIEW ")) for each in own]
+
+
 def related(entries: Mapping[int, Entry], objects: Set[Object]) -> list[Object]:
     """Return the objects that have an entry, and all that these need."""
     start = (entry for entry in entries.values() if entry.object in objects)
@@ -92,6 +114,8 @@ def plan(
     groups = {number: [entry] for number, entry in entries.items() if number in wanted}
     for number, entry in entries.items():
         owner = entry.needs[0] if entry.needs and not entry.object[0] else None
+        if entry.title.startswith("INDEX ATTACH "):  # its first need may be of a table above both
+            owner = next((need for need in entry.needs if need in required), owner)
         others = (entries[need] for need in entry.needs if need in entries and need not in required)
         outside = any(other.title.startswith("TABLE ") for other in others)
         if number in required or (owner in required and not outside):
