@@ -74,14 +74,6 @@ def psql(program: str, port: int, version: int = OLDEST, **changes: str | None) 
     return f"env PGOPTIONS={variable} runuser -u postgres -- {shlex.quote(program)} -XAtq -p {port}"
 
 
-def warning(step: str) -> str:
-    """Return what to tell the user before a step that PostgreSQL offers no safe way for."""
-    return (
-        f"{step} can run code of a database's owner as the superuser:"
-        ' see "Code of a database\'s owner" in docs/security.md'
-    )
-
-
 def conninfo(values: Mapping[str, str]) -> str:
     """Return a connection string for libpq."""
     escaped = {key: re.sub(r"['\\]", r"\\\g<0>", value) for key, value in values.items()}
