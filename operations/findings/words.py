@@ -56,7 +56,8 @@ def _session(finding: Finding) -> str:
         return "with `pgha psql`"
     if finding.kind in FOR_SUPERUSER:
         return f"with `pgha psql --superuser {dbname(finding.database)}`"
-    return f"with `pgha psql {dbname(finding.database)}` or another login of the table's owner"
+    psql = f"`pgha psql {dbname(finding.database)}`"
+    return f"as the table's owner, not as a superuser ({psql} logs in as the database's owner)"
 
 
 def _escaped(lines: list[str]) -> list[str]:

@@ -6,7 +6,7 @@ from typing import Any
 from pyinfra import host
 from pyinfra import state as pyinfra_state
 
-from pgha.facts.databases import ImportRoles, ServerObjects, StatementError
+from pgha.facts.databases import ServerObjects, StatementError, TemporaryRoles
 from pgha.model import databases
 from pgha.model.cluster import Node
 from pgha.model.databases import (
@@ -23,7 +23,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.postgres import patroni_config, session
 from pgha.model.secrets import Secrets
 from pgha.model.settings.databases import Objects, absent, present
-from pgha.model.sql import IMPORT_PREFIX, SHARED, Statement
+from pgha.model.sql import SHARED, Statement
 from pgha.model.systems import extensions
 from pgha.model.tasks import option
 from pgha.model.text import printable, some
@@ -165,11 +165,10 @@ def excess_access(node: Node) -> list[excess.Excess]:
     state = read(ServerObjects, **node.server, schemas=schemas)  # `apply` has just read it
     if state is None:
         return []
-    # A deploy ends the login of a deleted role, and `pgha import --finish` drops its own role.
+    # A deploy ends the login of a deleted role, and pgha's commands drop their own roles.
     exempt = [*deleted_roles.known(each.settings for each in record.applied.values())]
-    if any(name.startswith(IMPORT_PREFIX) for name in state["roles"]):
-        importing = read(ImportRoles, **node.server)
-        exempt += importing or []
+    if any(name.startswith("pgha_") for name in state["roles"]):
+        exempt += read(TemporaryRoles, **node.server) or []
     return [*excess.find(wanted, state, exempt)]
 
 

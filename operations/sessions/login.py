@@ -154,8 +154,11 @@ def _login(role: str, password: str) -> str:
     # without a password, which is that of the superuser.
     variables = [f"PGUSER={role}", f"PGPASSWORD={password}", "PGREQUIREAUTH=!none"]
     # With other values from the owner, psql could read quoted text of a script as \!.
-    quoting = ["PGOPTIONS=-c standard_conforming_strings=on", "PGCLIENTENCODING=UTF8"]
-    return shlex.join(["export", *variables, *quoting])
+    variables.append("PGCLIENTENCODING=UTF8")
+    options = "-c standard_conforming_strings=on"
+    # An export or an UPDATE must fail, and not silently miss the rows that a policy hides.
+    options += " -c row_security=off"
+    return shlex.join(["export", *variables, f"PGOPTIONS={options}"])
 
 
 def _server(cluster: Cluster) -> Options:

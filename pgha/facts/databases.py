@@ -224,12 +224,15 @@ SELECT json_build_object(
         return self.psql(psql, port, roles=",".join(roles))
 
 
-class ImportRoles(Query[list[str] | None]):
-    """Return the roles that unfinished imports use for their way back and their subscription."""
+class TemporaryRoles(Query[list[str] | None]):
+    """Return the logins of running commands, and the roles of unfinished imports."""
 
+    logins = """
+SELECT rolname::text FROM pg_roles
+WHERE rolname ~ '^pgha_(psql|put_back)_[0-9a-f]+$' AND rolvaliduntil < now() + '1 day'"""
     # The last result counts. Before the first import, the table does not exist.
     query = f"""
-SELECT '[]'; SELECT to_json(ARRAY(
+SELECT to_json(ARRAY({logins})); SELECT to_json(ARRAY({logins} UNION ALL
     SELECT state->>'name' || suffix FROM {IMPORTS}, unnest(ARRAY['', '_owner']) suffix))
 """  # noqa: S608
 

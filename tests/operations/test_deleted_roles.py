@@ -7,7 +7,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from pgha.facts.databases import ImportRoles, RoleAccess, ServerObjects
+from pgha.facts.databases import RoleAccess, ServerObjects, TemporaryRoles
 from pgha.model.cluster import Node
 from pgha.model.databases import deleted_roles, excess
 from pgha.model.databases.deleted_roles import FORMER, Access
@@ -188,7 +188,7 @@ def test_drift_exempts_only_deleted_roles_and_that_of_an_import(
     deployed(ALICE)
     names = ("alice", "pgha_import_1a2b", "pgha_import_other")
     state = server_states.server({name: server_states.role(login=True) for name in names})
-    facts = {"ServerObjects": state, "ImportRoles": ["pgha_import_1a2b"]}
+    facts = {"ServerObjects": state, "TemporaryRoles": ["pgha_import_1a2b"]}
     assert [each.role for each in on_node1(databases.excess_access, facts)] == ["pgha_import_other"]
 
 
@@ -290,9 +290,9 @@ def test_the_owner_of_an_enabled_subscription_is_refused(server: Server) -> None
 
 @needs_postgres
 def test_the_roles_of_imports_are_read_from_their_table(server: Server) -> None:
-    assert ask(server, ImportRoles) == []
+    assert ask(server, TemporaryRoles) == []
     server.sql(f"""{CREATE_TABLE}; INSERT INTO {TABLE} VALUES ('shop', '{{"name": "a"}}')""")
-    assert ask(server, ImportRoles) == ["a", "a_owner"]
+    assert ask(server, TemporaryRoles) == ["a", "a_owner"]
 
 
 @needs_postgres

@@ -33,7 +33,8 @@ def test_many_findings_fit_the_screen_with_the_worst_first() -> None:
     assert outcome.evidence.splitlines()[::3] == [
         "node1, app: last is bad", "and 9,998 more of this kind",
     ]  # fmt: skip
-    advice = "Fix, with `pgha psql app` or another login of the table's owner"
+    login = "`pgha psql app` logs in as the database's owner"
+    advice = f"Fix, as the table's owner, not as a superuser ({login})"
     assert outcome.hint == f"{advice}:\n  FIX last;\n  FIX t0;\n  FIX t1;"
 
 

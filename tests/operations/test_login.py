@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from pgha.facts.databases import TemporaryRoles
+from pgha.operations.util import files
 from tests.support import tripwires
 from tests.support.clusters import ROOT
 from tests.support.local_postgres import Server, needs_postgres, running_server
@@ -343,3 +345,22 @@ def test_a_terminal_gets_a_prompt_and_can_cancel_a_query(server: Server) -> None
     os.close(terminal)
     assert (process.returncode, server.sql(STAND_INS)) == (0, "0")
     assert not Path(server.home, ".psql_history").exists()
+
+
+def test_a_policy_does_not_silently_hide_rows(server: Server) -> None:
+    hide = "ALTER TABLE hidden ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"
+    answer(server, "app", "-c", f"CREATE TABLE hidden AS SELECT 1; {hide}")
+    status, _, errors = pgha(server, "app", "-c", "DELETE FROM hidden")
+    assert (status, "row-level security" in errors) == (1, True)
+
+
+def test_neither_the_check_nor_drift_reports_a_temporary_role(server: Server) -> None:
+    tomorrow = server.sql("SELECT now() + '23 hours'")
+    server.sql(f"CREATE ROLE pgha_psql_aa LOGIN VALID UNTIL '{tomorrow}'")
+    server.sql("CREATE ROLE pgha_psql_bb LOGIN")
+    script = f"\\set declared {{}}\n{files.render('findings/logins.sql.j2')}"
+    findings = server.run("psql", "-XAt", "-v", "ON_ERROR_STOP=1", "postgres", stdin=script)
+    exempt = server.sql(TemporaryRoles.logins)
+    server.sql("DROP ROLE pgha_psql_aa, pgha_psql_bb")
+    assert "pgha_psql_aa" not in findings
+    assert ("pgha_psql_aa" in exempt, "pgha_psql_bb" in exempt) == (True, False)

@@ -55,6 +55,9 @@ def schemas_to_read(wanted: Objects, applied: Objects) -> dict[str, set[str]]:
     return schemas
 
 
+TEMPORARY = (IMPORT_PREFIX, "pgha_psql_", "pgha_put_back_")  # the roles of pgha's commands
+
+
 def changes(
     wanted: Objects, applied: Objects, state: ServerState, passwords: Mapping[str, str]
 ) -> list[Statement]:
@@ -126,7 +129,7 @@ def undeclared(wanted: Objects, state: ServerState) -> list[str]:
     Also replication slots, if a deploy has created them: they retain WAL.
     """
     roles = state["roles"].keys() - wanted.roles.keys() - RESERVED_ROLES
-    roles = {r for r in roles if accepts(RoleName, r) and not r.startswith(IMPORT_PREFIX)}
+    roles = {r for r in roles if accepts(RoleName, r) and not r.startswith(TEMPORARY)}
     databases = state["databases"].keys() - wanted.databases.keys() - RESERVED_DATABASES
     left_over = [
         f"replication slot {slot} in {name}"

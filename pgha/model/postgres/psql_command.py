@@ -73,7 +73,7 @@ def script(options: Options) -> str:
         parts = [f"-f {_pipe(variables)}", *parts, *([] if actions else ["-f -"])]
     elif variables:
         start += f" PSQLRC=<(printf %s {shlex.quote(variables)}; cat ~/.psqlrc 2>/dev/null)"
-    if not actions or actions[-1][0] == "-f" or re.match(r"\\i(r|nclude\w*)?\s", actions[-1][1]):
+    if not actions or actions[-1][0] == "-f" or re.match(r"\\(ir?|include\w*)\s", actions[-1][1]):
         return f"{start} exec psql {' '.join(parts)}"
     # psql ends with 1 if the last -c fails. A file needs ON_ERROR_STOP for that, and ends with 3.
     last = max(number for number, word in enumerate(parts) if word.startswith("-f "))
