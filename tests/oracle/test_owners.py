@@ -12,7 +12,7 @@ import pytest
 from pgha.model.errors import ClusterError
 from pgha.operations.sessions.copies.copy import Database
 from pgha.operations.sessions.psql import Session, SessionError, Tools
-from pgha.operations.sessions.put_back import database, owners
+from pgha.operations.sessions.put_back import database, owners, tables
 from tests.support import tripwires
 from tests.support.local_postgres import needs_postgres, running_server
 
@@ -291,7 +291,34 @@ def test_a_key_to_a_table_with_code_of_another_owner(scene):
     )
     with pytest.raises(ClusterError, match=r"(?s)code of another role.*public.trip.*anyway"):
         scene.lost_rows("t")
+    scene.sql("ALTER TABLE u DROP CONSTRAINT u_id_fkey")
     assert re.search("u_id_fkey.*as guest.*public.trip.*It was: ALTER", scene.put_back("t"))
+
+
+@pytest.mark.parametrize(
+    ("user", "later", "name"),
+    [
+        (REFERS, "", "users"),
+        (REFERS, "", "t"),
+        (REFERS, "ALTER TABLE t RENAME CONSTRAINT t_id_fkey TO renamed", "t"),
+        ("CREATE VIEW v AS SELECT id, 1::amount FROM users", "", "users"),
+        ("CREATE TABLE t (); CREATE POLICY p ON t USING (1::amount IN (TABLE users))", "", "users"),
+    ],
+    ids=["key of another table", "own key", "renamed key", "view", "policy"],
+)
+def test_a_refusal_takes_nothing_from_the_live_database(scene, user, later, name, monkeypatch):
+    indexed = f"{NEW_ID} {USERS} CREATE INDEX ON users ((id + trip('index', 1)));"
+    happen(scene, indexed + as_superuser(user), "SELECT", as_superuser(later))
+    unchanged = dump(scene.server, "live")
+    with pytest.raises(ClusterError, match=r"(?s)code of another role.*anyway"):
+        scene.put_back(name)
+    assert dump(scene.server, "live") == unchanged
+    file = scene.server.home / "tripwires"
+    assert not file.exists()
+    monkeypatch.setattr(scene.options, "anyway", "yes")
+    assert scene.put_back(name) == ""
+    assert dump(scene.server, "live") == dump(scene.server, "before")
+    file.unlink(missing_ok=True)
 
 
 @pytest.mark.parametrize(
@@ -336,24 +363,65 @@ def test_a_failed_cleanup_is_no_failure(scene, monkeypatch):
 
 def test_a_closed_database_stays_closed(scene, monkeypatch):
     happen(scene, PLAIN, "DROP TABLE t")
-    scene.sql(
-        "ALTER DATABASE live CONNECTION LIMIT 0; GRANT CONNECT ON DATABASE live TO reader;"
-        " ALTER ROLE reader LOGIN PASSWORD 'x'"
-    )
-    with scene.database("live") as live:
-        client = Session(live.tools, "client", f"{live.conninfo} user=reader", "x")
+    scene.sql("ALTER DATABASE live CONNECTION LIMIT 0")
+    if int(scene.sql("SHOW server_version_num")) < 170000:
+        with pytest.raises(ClusterError, match=r"(?s)CONNECTION LIMIT 0.*anyway"):
+            scene.put_back("t")
+        monkeypatch.setattr(scene.options, "anyway", "yes")
+    assert scene.put_back("t") == ""
+    assert scene.sql("SELECT datconnlimit FROM pg_database WHERE datname = 'live'") == "0"
+
+
+@pytest.mark.parametrize(
+    "grants",
+    [
+        "",
+        "GRANT CONNECT ON DATABASE shut TO guest WITH GRANT OPTION;"
+        " SET ROLE guest; GRANT CONNECT ON DATABASE shut TO reader",
+    ],
+    ids=["default", "another grantor"],
+)
+def test_no_client_enters_a_database_until_it_is_complete(scene, monkeypatch, grants):
+    scene.server.sql("DROP DATABASE IF EXISTS shut; ALTER ROLE app LOGIN PASSWORD 'x'")
+    entered = []
+
+    def can_enter():
+        address = f"{live.conninfo} user=app options=''"
+        with closing(Session(live.tools, "client", address, "x")) as client:
+            with suppress(SessionError):
+                return client.value("true")
+            return False
 
     def run_after_a_client(session, sql):
         if not sql:  # the login
-            with suppress(SessionError):
-                client.run("")
+            entered.append(can_enter())
         return Session.run(session, sql)
 
+    def load():
+        with running_server() as server, closing(live.session):
+            server.sql(f"{ROLES}; CREATE DATABASE shut OWNER app; {grants}")
+            server.sql(f"SET ROLE app; {PLAIN}", database="shut")
+            copy = Database(live.tools, "copy", str(server.home), server.port, "shut")
+            privileges = server.sql(acl)
+            database.make_room(live)
+            with closing(copy.session):
+                database.load(copy, live)
+            return privileges
+
+    acl = """SELECT unnest(coalesce(datacl, acldefault('d', datdba)))::text FROM pg_database
+        WHERE datname = 'shut' ORDER BY 1"""
     monkeypatch.setattr(owners.OwnerSession, "run", run_after_a_client)
-    assert scene.put_back("t") == ""
-    with closing(client), pytest.raises(SessionError):
-        client.run("SELECT")
-    assert scene.sql("SELECT datconnlimit FROM pg_database WHERE datname = 'live'") == "0"
+    with scene.database("shut") as live:
+        with monkeypatch.context() as patches:
+            patches.setattr(tables, "become_owner", Mock(side_effect=KeyError))
+            with pytest.raises(KeyError):
+                load()
+        entered.append(can_enter())
+        assert load() == scene.server.sql(acl)
+        assert ({*entered}, can_enter()) == ({False}, True)
+        with pytest.raises(ClusterError, match="it exists"):
+            database.make_room(live)
+    scene.server.sql("ALTER ROLE app NOLOGIN PASSWORD NULL")
 
 
 def test_an_extension_returns_unless_its_script_could_call_code(scene):

@@ -5,15 +5,11 @@ import click
 from pgha.model.errors import ClusterError
 from pgha.model.sql import IMPORT_PREFIX, name_of
 from pgha.model.text import some
+from pgha.operations.sessions import clients
 from pgha.operations.sessions.importing import catalog, comparison, owners, schema, settings, start
 from pgha.operations.sessions.importing.comparison import LARGE_OBJECTS, SNAPSHOT, Comparison
 from pgha.operations.sessions.importing.move import Move
 from pgha.operations.util.screen import show, step
-
-END_CLIENTS = (
-    "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity JOIN pg_roles r"
-    " ON r.oid = usesysid WHERE datname = current_database() AND NOT rolsuper"
-)
 
 
 def copy(move: Move) -> bool:
@@ -82,7 +78,6 @@ def _close(move: Move) -> str:
     now = {role for role in now if not role.startswith(IMPORT_PREFIX)}
     state.may_connect = sorted({*state.may_connect, *now} & {"public", *copy["roles"]})
     move.primary.save(state)
+    clients.keep_out(move.copy.session, state.database, now)
     connect = f"CONNECT ON DATABASE {name_of(state.database)}"
-    revoked = "".join(f"REVOKE {connect} FROM {name_of(role)} CASCADE;" for role in sorted(now))
-    move.copy.session.run(f"{revoked} {END_CLIENTS}")
     return "".join(f"GRANT {connect} TO {name_of(role)};" for role in state.may_connect)

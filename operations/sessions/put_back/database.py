@@ -8,6 +8,7 @@ import click
 from pgha.model.errors import ClusterError
 from pgha.model.sql import literal, name_of
 from pgha.model.text import printable, size
+from pgha.operations.sessions import clients
 from pgha.operations.sessions.copies.copy import Database, sql
 from pgha.operations.sessions.put_back import definitions, owners, tables
 from pgha.operations.sessions.put_back.owners import PER_TRANSACTION
@@ -15,6 +16,21 @@ from pgha.operations.util.screen import Line, show, step
 
 # Until it is complete, a database has this comment, and only superusers can connect to it.
 UNFINISHED = "pgha is restoring this database"
+ACL = "aclexplode(coalesce(datacl, acldefault('d', datdba)))"
+DROP_UNFINISHED = f"""
+SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database
+WHERE shobj_description(oid, 'pg_database') = '{UNFINISHED}' AND (datconnlimit = 0 OR NOT EXISTS (
+    SELECT FROM {ACL}
+    WHERE privilege_type = 'CONNECT' AND pg_get_userbyid(grantee) !~ '^{owners.PREFIX}')) \\gexec
+"""
+# A grantor comes before the roles that have the privilege from it.
+MAY_CONNECT = f"""
+SELECT role, format('SET ROLE %s; GRANT CONNECT ON DATABASE %I TO %I %s; SET ROLE NONE;',
+    grantor::regrole, datname, role, CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) AS again
+FROM pg_database, {ACL} WITH ORDINALITY,
+    coalesce(pg_get_userbyid(nullif(grantee, 0)), 'public') role
+WHERE datname = current_database() AND privilege_type = 'CONNECT' ORDER BY ordinality
+"""
 PROPERTIES = """
 SELECT datconnlimit, shobj_description(oid, 'pg_database') AS comment, pg_database_size(oid) AS size
 FROM pg_database WHERE datname = {}
@@ -28,11 +44,7 @@ FROM pg_class WHERE relkind IN ('r', 'S') AND relpersistence <> 't' AND oid >= 1
 def make_room(live: Database) -> None:
     """Drop what an interrupted run has left, and refuse to replace any other database."""
     with closing(live.other().session) as session:
-        session.run(
-            "SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database"
-            f" WHERE datconnlimit IN (0, {owners.NO_LIMIT})"
-            f" AND shobj_description(oid, 'pg_database') = '{UNFINISHED}' \\gexec\n"
-        )
+        session.run(DROP_UNFINISHED)
         if session.rows(PROPERTIES.format(literal(live.name))):
             raise ClusterError(
                 f"cannot put back the database {live.name}: it exists",
@@ -55,26 +67,29 @@ def load(copy: Database, live: Database) -> None:
         session.run(_properties(name, 0, UNFINISHED))
     renamed = copy.other(live.name)
     with step("load the database") as line, closing(renamed.session):
-        _fill(renamed, live, line)
+        reopen = _fill(renamed, live, line)
     with step("analyze"), closing(live.session):
         live.session.run("ANALYZE")  # PostgreSQL itself changes to each table's owner for this
-    shared.run(_properties(name, old["datconnlimit"], old["comment"]))
+    shared.run(_properties(name, old["datconnlimit"], old["comment"], reopen))
     what = "is back" if copy.name == live.name else f"is loaded as {live.name}"
     click.echo(f"\nThe database {copy.name} {what}, with {size(old['size'])}.")
     show("Left out:", map(printable, left_out))
 
 
-def _fill(copy: Database, live: Database, line: Line) -> None:
-    """Create the database. Each transaction needs a login of its own."""
+def _fill(copy: Database, live: Database, line: Line) -> str:
+    """Create the database, and return the SQL that lets clients in."""
     copy.session.run(sql("owners"))
     sections = ("--section=pre-data", "--section=post-data")
     dump = definitions.Dump(copy, "--create", "--no-subscriptions", *sections)
     before, after = dump.around_rows([*dump.entries.values()])
     with closing(live.other().session) as session:
         session.feed(dump.database(), line)
+    grants = live.session.rows(MAY_CONNECT)
+    clients.keep_out(live.session, live.name, {each["role"] for each in grants})
+    live.session.run(_properties(name_of(live.name), -1, UNFINISHED))
 
     def run(steps: list[owners.Step]) -> None:
-        while steps:
+        while steps:  # each transaction needs a login of its own
             sizes = accumulate(each.size for each in steps)
             number = sum(total <= PER_TRANSACTION for total in sizes)
             with owners.logged_in(copy, live) as login:
@@ -93,11 +108,12 @@ def _fill(copy: Database, live: Database, line: Line) -> None:
     large_objects = copy.command("pg_dump", "--section=data", "--exclude-table-data=*.*")
     live.session.feed(copy.output(large_objects), line)
     run(after)
+    return "".join(each["again"] for each in grants)
 
 
-def _properties(name: str, limit: int, comment: str | None) -> str:
+def _properties(name: str, limit: int, comment: str | None, grants: str = "") -> str:
     return (
-        f"BEGIN; ALTER DATABASE {name} CONNECTION LIMIT {limit};"
+        f"BEGIN; {grants} ALTER DATABASE {name} CONNECTION LIMIT {limit};"
         f" COMMENT ON DATABASE {name} IS {literal(comment or '')}; COMMIT"
     )
 

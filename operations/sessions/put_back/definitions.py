@@ -21,11 +21,13 @@ from pgha.operations.sessions.put_back.owners import (
     PER_TRANSACTION,
     Step,
     as_json,
-    refuse_lookalikes,
+    refuse_same_names,
 )
 
 DUMP = "data/pgha-schema.dump"  # it is removed with the copy
 PG_EXTENSION = 3079
+# A foreign key that was renamed still has the OID that it has in the copy.
+KEYS = "SELECT tableoid::int8 AS class, oid::int8 AS id FROM pg_constraint WHERE contype = 'f'"
 # Before PostgreSQL 17, only the login of a superuser can change to the grantor in this way.
 GRANTOR = r"(?m)^SET SESSION AUTHORIZATION (.+\n(?:GRANT .+\n)+)RESET SESSION AUTHORIZATION;$"
 
@@ -151,14 +153,15 @@ def of(
     for entry in plan.last:
         table = described[entries[entry.needs[0]].object]["description"]
         links.append(replace(next(steps), description=f"the link of {table} to its parent"))
+    keys = {(each["class"], each["id"]) for each in live.session.rows(KEYS)}
     for group, step in zip(plan.optional, steps, strict=True):
         first = described[group[0].object]
         statement = step.statement + first["content"]
-        attempts.append(
-            Step(step.owner, statement, step.objects, first["description"], first["fallback"])
-        )
+        attempt = Step(step.owner, statement, step.objects, first["description"], first["fallback"])
+        is_live = group[0].object not in lacking or group[0].object in keys
+        attempts.append(replace(attempt, is_live=is_live))
     created = [entry.object for entry in (*plan.required, *(group[0] for group in plan.optional))]
-    refuse_lookalikes(copy, live, [oid for catalog, oid in created if catalog == PG_EXTENSION])
+    refuse_same_names(copy, live, [oid for catalog, oid in created if catalog == PG_EXTENSION])
     others = [
         described[key]["description"] for key in created if key in described and key not in own
     ]

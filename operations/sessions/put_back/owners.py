@@ -30,7 +30,6 @@ NOT_ALLOWED = "42501"  # SQLSTATE
 # Other sessions wait behind a lock that is not granted yet.
 LOCK_TIMEOUT = "30s"
 PER_TRANSACTION = 500  # objects: it has a lock on each of them
-NO_LIMIT = 2**31 - 1  # of connections: it marks a closed database that is open for one login
 # The roles of this run and of killed ones. One that owns something in another database has to wait.
 DROP_ROLES = f"""DO $$DECLARE role name; BEGIN
     FOR role IN SELECT rolname FROM pg_roles WHERE rolname ~ '^{PREFIX}[0-9a-f]{{16}}$'
@@ -43,10 +42,7 @@ DROP_ROLES = f"""DO $$DECLARE role name; BEGIN
         END;
     END LOOP;
 END$$"""
-# The sessions that have entered a closed database since a time.
-END_ENTERED = """SELECT pg_terminate_backend(pid) FROM pg_stat_activity
-JOIN pg_roles ON oid = usesysid
-WHERE datname = current_database() AND backend_start > {} AND NOT rolsuper"""
+IS_CLOSED = "SELECT datconnlimit = 0 FROM pg_database WHERE datname = current_database()"
 # What code must leave as it is: the transaction, and the temporary objects. A new one could take
 # the place of a type, or of one of our functions.
 STATE = """SELECT ARRAY[txid_current(), count(*)] FROM pg_depend
@@ -62,7 +58,7 @@ EXTENSION = """SELECT extname, extnamespace::regnamespace::text AS schema, ARRAY
     SELECT proname FROM pg_proc p JOIN pg_depend ON (classid, objid) = (p.tableoid, p.oid)
     WHERE (refclassid, refobjid) = (e.tableoid, e.oid)) AS functions
 FROM pg_extension e WHERE oid = ANY ({})"""
-LOOKALIKES = """SELECT pg_describe_object(class, id, 0) AS line FROM (
+SAME_NAMES = """SELECT pg_describe_object(class, id, 0) AS line FROM (
     SELECT tableoid, oid, oprnamespace, oprowner FROM pg_operator
     UNION ALL SELECT tableoid, oid, pronamespace, proowner FROM pg_proc
     WHERE proname = ANY ({}) OR proname IN (SELECT proname FROM pg_proc WHERE oid < 16384)
@@ -78,6 +74,7 @@ class Step:
     + description: only if the tables are still put back after a failure
     + fallback: what to run after such a failure
     + size: the number of entries of the dump
+    + is_live: the live database has this object, so a refusal must not leave it out
     """
 
     owner: str | None
@@ -86,6 +83,7 @@ class Step:
     description: str = ""
     fallback: str | None = None
     size: int = 1
+    is_live: bool = False
 
 
 def disarm(copy: Database) -> None:
@@ -93,10 +91,10 @@ def disarm(copy: Database) -> None:
     copy.session.run(DISARM)
 
 
-def refuse_lookalikes(copy: Database, live: Database, extensions: Sequence[int]) -> None:
+def refuse_same_names(copy: Database, live: Database, extensions: Sequence[int]) -> None:
     """Refuse to create extensions of the copy if their scripts could call an owner's code."""
     for each in copy.session.rows(EXTENSION.format(array(extensions, "oid"))):
-        query = LOOKALIKES.format(array(each["functions"]), literal(each["schema"]))
+        query = SAME_NAMES.format(array(each["functions"]), literal(each["schema"]))
         if code := live.session.rows(query):
             guards.refuse(
                 f"cannot create the extension {each['extname']}: its script could run code of"
@@ -293,7 +291,7 @@ def _refusal(step: Step, refuse: Callable[[], None]) -> str | None:
     try:
         refuse()
     except ClusterError as error:
-        if not step.description:
+        if step.is_live or not step.description:
             raise
         return f"{error.problem} (--anyway accepts this)"
     return None
@@ -328,28 +326,27 @@ def logged_in(copy: Database, live: Database) -> Iterator[Login]:
 
 def _connect(live: Database, session: Session, name: str, password: str) -> None:
     """Create a superuser with this one session. An owner's code could change its password."""
-    now, end = live.session.value("ARRAY[now(), now() + '5 min']")  # if this run is killed
+    end = live.session.value("now() + '5 min'")  # if this run is killed
     create = f"CREATE ROLE {name} LOGIN PASSWORD '{password}' VALID UNTIL '{end}'"
-    database, is_closed = name_of(live.name), False
+    database, after = name_of(live.name), ""
+    # Before PostgreSQL 17, a superuser's login allows SET SESSION AUTHORIZATION while it lasts.
     if version_of(live.tools.bin) >= 17:
-        before, after = f"{create} SUPERUSER; ALTER ROLE {name} SET event_triggers = off", ""
-    else:  # there, a superuser's login allows SET SESSION AUTHORIZATION for as long as it lasts
+        before = f"{create} SUPERUSER; ALTER ROLE {name} SET event_triggers = off"
+    elif live.session.value(IS_CLOSED):
+        guards.refuse(
+            f"cannot log in with an owner's rights: {printable(live.name)} has CONNECTION LIMIT 0",
+            "Keep clients out with REVOKE CONNECT instead, and raise the limit. Otherwise, the"
+            " code of an owner could become the superuser.",
+        )
+        before = f"{create} SUPERUSER"
+    else:
         before = f"{create}; GRANT CONNECT ON DATABASE {database} TO {name}"
         after = f"REVOKE CONNECT ON DATABASE {database} FROM {name}"
-        is_closed = live.session.value(
-            f"SELECT datconnlimit IN (0, {NO_LIMIT}) FROM pg_database"
-            " WHERE datname = current_database()"
-        )
-        if is_closed:
-            before += f"; ALTER DATABASE {database} CONNECTION LIMIT {NO_LIMIT}"
-            after += f"; ALTER DATABASE {database} CONNECTION LIMIT 0"
     live.session.run(f"BEGIN; {before}; COMMIT")
     try:
         session.run("")
     finally:
         live.session.run(f"BEGIN; {after}; ALTER ROLE {name} NOLOGIN SUPERUSER; COMMIT")
-        if is_closed:
-            live.session.run(END_ENTERED.format(literal(now)))
 
 
 def as_json(value: Any) -> str:

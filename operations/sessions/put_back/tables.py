@@ -46,7 +46,7 @@ def put_back(copy: Database, live: Database, texts: Sequence[str], stamp: str) -
     with owners.logged_in(copy, live) as login:
         session = login.session
         session.run(f"{sql('objects')}{sql('set_aside')} SELECT pg_temp.lock({present})")
-        users = [Step(**row) for row in session.rows("TABLE users")]
+        users = [Step(**row, is_live=True) for row in session.rows("TABLE users")]
         login.run([Step(**row) for row in session.rows("TABLE detachments")])
         login.become(SUPERUSER)
         session.run(f"CALL pg_temp.set_aside({array(taken)}, 'replaced_{stamp}')")
