@@ -31,6 +31,12 @@ WITH RECURSIVE parts (whole, class, id) AS (
     WHERE (own.relowner <> other.relowner OR planned.tableoid = 'pg_proc'::regclass)
     AND nspname <> ALL (:'excluded_schemas') AND other.relnamespace NOT IN (
         SELECT oid FROM pg_namespace WHERE nspname = ANY (:'excluded_schemas'))
+    -- So does the query that compares stored generated columns. Here, the holder is the table itself.
+    UNION SELECT c.oid, 'query', planned.* FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, LATERAL (
+        SELECT c.tableoid, indexrelid FROM pg_index WHERE indrelid = c.oid
+        UNION ALL SELECT tableoid, oid FROM pg_statistic_ext WHERE stxrelid = c.oid) planned
+    WHERE relkind = 'r' AND nspname !~ '^pg_' AND nspname <> ALL (:'excluded_schemas')
+    AND c.oid IN (SELECT attrelid FROM pg_attribute WHERE attgenerated = 's' AND NOT attisdropped)
     UNION SELECT holder, kind, edges.class, edges.id FROM used JOIN edges ON source = used.id
 ), code (holder, kind, class, id, author) AS (
     SELECT used.*, proowner FROM used JOIN pg_proc p ON (p.tableoid, p.oid) = (class, id)
@@ -46,9 +52,12 @@ WITH RECURSIVE parts (whole, class, id) AS (
     UNION SELECT 0, 'event', p.tableoid, p.oid, proowner FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
     WHERE evtenabled <> 'D'
 )
--- The kind is that of the relation, "key" for a foreign key, or "event" for an event trigger, which has no holder.
+-- The kind is that of the relation, "key" for a foreign key, "query" for a comparison, or "event" for an event
+-- trigger. The last two have no holder.
 SELECT pg_describe_object(class, id, 0) AS name, rolname AS author, kind,
-    (SELECT rolname FROM pg_roles WHERE oid = holder) AS holder,
+    (SELECT rolname FROM pg_roles WHERE oid = holder AND kind <> 'query') AS holder,
+    ARRAY(SELECT format('%s.%I', attrelid::regclass, attname) FROM pg_attribute
+          WHERE kind = 'query' AND attrelid = holder AND attgenerated = 's' AND NOT attisdropped) AS columns,
     ARRAY(SELECT rolname FROM pg_roles WHERE pg_has_role(author, oid, 'MEMBER')) AS groups
 FROM code JOIN pg_roles r ON r.oid = author
 WHERE NOT rolsuper AND NOT EXISTS (SELECT FROM pg_depend WHERE (classid, objid, deptype) = (class, id, 'e'))

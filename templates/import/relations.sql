@@ -1,7 +1,8 @@
 -- The users' tables, materialized views and sequences. For PostgreSQL 12 and newer.
 SELECT nspname AS schema, relname AS name, relkind AS kind, pg_get_userbyid(relowner) AS owner,
     ARRAY(SELECT attname FROM pg_attribute
-          WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY 1) AS columns,
+          WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated <> 'v' ORDER BY 1) AS columns,
+    EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped AND attgenerated = 's') AS stores_generated,
     relpersistence = 'u' AS is_unlogged,
     relispopulated AS is_populated,
     pg_has_role(relowner, 'USAGE') AS is_owned,

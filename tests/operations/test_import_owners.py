@@ -335,6 +335,41 @@ def test_code_cannot_call_a_closed_function_of_the_superuser(sides):
     assert sides.fired() == set()
 
 
+def test_generated_columns_are_compared(sides):
+    gross = "CREATE OR REPLACE FUNCTION gross(n int) RETURNS int IMMUTABLE RETURN n + {};"
+    sql(sides.source, as_owner(OWNER, f"""{gross.format(16)}
+        CREATE TABLE bills (net int PRIMARY KEY, total int GENERATED ALWAYS AS (gross(net)) STORED);
+        INSERT INTO bills VALUES (100); {gross.format(19)}"""))  # fmt: skip
+    with pytest.raises(ClusterError, match="the copy differs from the source"):
+        sides.begin(is_dump=True)
+
+
+@pytest.mark.parametrize(
+    "code", ["INDEX ON items (id) WHERE fine(1)", "STATISTICS s ON (fine(1) AND id > 0) FROM items"]
+)
+def test_generated_columns_beside_planned_code_need_the_override(sides, code):
+    column = "ALTER TABLE items ADD twice int GENERATED ALWAYS AS (id * 2) STORED"
+    sql(sides.source, as_owner(OWNER, f"{CHECKED} {column}; INSERT INTO items VALUES (1)"))
+    assert sides.begin() == 0
+    for server in (sides.source, sides.target):
+        sql(server, as_owner(OWNER, f"CREATE {code}"))
+    for call in (sides.require_equal, sides.switch):
+        assert refusal(call)[0].startswith("public.items.twice: function public.fine(integer)")
+    sides.options.anyway = "yes"
+    sides.require_equal()
+    assert actions.finish(sides.primary, None, keeps=False) == 0
+    sides.options.anyway = None
+    assert "items.twice" in refusal(lambda: sides.begin(is_dump=True, preview=True))[0]
+
+
+def test_comparing_generated_columns_plans_no_constraint(sides):
+    plant_functions(sides, """
+        CREATE TABLE items (a int CHECK (trip('check')), b int GENERATED ALWAYS AS (a) STORED);
+        ALTER DATABASE shop SET constraint_exclusion = on""")  # fmt: skip
+    assert sides.begin(is_dump=True) == 0
+    assert sides.fired() == set()
+
+
 def plant_functions(sides, more):
     functions = tripwires.OBJECTS.partition("-- Code in tables")[0]
     functions = functions.replace(tripwires.FILE, f"{sides.source.home}/tripwires")

@@ -34,6 +34,7 @@ class Relation:
     kind: str = "r"
     owner: str = ""
     columns: tuple[str, ...] = ()
+    stores_generated: bool = False
     is_unlogged: bool = False
     is_populated: bool = True
     is_owned: bool = True

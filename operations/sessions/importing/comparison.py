@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from pgha.model.sql import name_of
 from pgha.model.text import count, some
-from pgha.operations.sessions.importing import access, replication
+from pgha.operations.sessions.importing import access, owners, replication
 from pgha.operations.sessions.importing.catalog import Relation
 from pgha.operations.sessions.importing.definitions import Schemas
 from pgha.operations.sessions.importing.move import Move, Side
@@ -56,18 +56,25 @@ def checksum(table: Relation, encoding: str) -> str:
     """Return the command of psql that prints the number of rows and their checksum.
 
     A query would run code of the table's owner while it is planned, such as that of an index.
+    But only a query returns generated columns: `owners.require_comparable` has to come first.
     """
     columns = ", ".join(map(name_of, table.columns))
     rows = f"{table.sql} ({columns})" if columns else table.sql
+    if table.stores_generated:
+        rows = f"(SELECT {columns} FROM ONLY {table.sql})"
     if table == LARGE_OBJECTS:
         rows = f"(SELECT oid, sha256(lo_get(oid)) FROM {table.sql})"
-    return f"COPY {rows} TO STDOUT (ENCODING '{encoding}') \\g |{PYTHON} -Sc {shlex.quote(SUM)}\n"
+    return (
+        "SET constraint_exclusion = off;"  # otherwise, the planner evaluates constraints
+        f" COPY {rows} TO STDOUT (ENCODING '{encoding}') \\g |{PYTHON} -Sc {shlex.quote(SUM)}\n"
+    )
 
 
 class Comparison:
     """The side that has the writes, and its copy."""
 
-    def __init__(self, writer: Side, follower: Side) -> None:
+    def __init__(self, move: Move, writer: Side, follower: Side) -> None:
+        owners.require_comparable(move, writer, follower)
         self.writer, self.follower = writer, follower
         self._sessions = writer.session, follower.session
         encodings = {s.value("SELECT getdatabaseencoding()") for s in self._sessions}

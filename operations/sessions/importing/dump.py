@@ -38,7 +38,7 @@ def copy(move: Move) -> bool:
         if table.kind == "r" and not (table.is_unlogged and server["in_recovery"])
     ]
     tables += [LARGE_OBJECTS] if server["large_objects"] else []
-    both = Comparison(move.source, move.copy)
+    both = Comparison(move, move.source, move.copy)
     _, differences = comparison.schemas(move)
     results = [] if differences else both.tables(tables, is_live=False)
     source.run("COMMIT")

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing
 from dataclasses import replace
 from typing import Any
 
@@ -126,6 +127,26 @@ def require_restorable(move: Move) -> None:
     _refuse(_gains(_code(move, move.source), powerful(move.primary.session), set()))
 
 
+def require_comparable(move: Move, *sides: Side) -> None:
+    """Refuse code that could run while the query for stored generated columns is planned."""
+    trusted, lines = move.source.session.value(SUPERUSERS), set()
+    for side in sides:
+        # The planner also sees an index that is newer than the snapshot of the first session.
+        with closing(side.second_session) as session:
+            lines |= {
+                f"{some(code['columns'])}: {some([code['name']])} of {code['author']}"
+                for code in session.rows(catalog.query("code"))
+                if code["kind"] == "query" and code["author"] not in trusted
+            }
+    if lines:
+        guards.refuse(
+            "comparing these generated columns could run code with more rights than its owner has",
+            'It is in an index or statistics of their table. Read this code, and see "Code in the'
+            ' database" in docs/moving-in.md.',
+            sorted(lines),
+        )
+
+
 def at_source(move: Move, way_back: bool) -> set[str]:
     """Return a line for the code that would get more rights at the source."""
     source, found = move.source.session, _code(move, move.source)
@@ -161,7 +182,7 @@ def _gains(
     lines = set()
     for code in found:
         holder, kind = code["holder"], code["kind"]
-        if kind == "event" or (kind == "key" and not creates):
+        if kind in ("event", "query") or (kind == "key" and not creates):
             continue
         runners = {"key": {holder}, "m": set()}.get(kind, appliers)
         if gained := ({holder} & strong) | (runners - {*code["groups"]}):

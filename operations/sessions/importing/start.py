@@ -45,6 +45,7 @@ def announce(move: Move, is_preview: bool) -> None:
             owners.require_restorable(move)
         else:
             owners.require_safe(move, move.source)
+        owners.require_comparable(move, move.source)
         with step("try the schema"):
             verdict = trial.run(move, survey)
     show("Left out:", _left_out(state, verdict.left_out))

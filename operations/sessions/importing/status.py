@@ -71,7 +71,7 @@ def _show_replication(move: Move) -> bool:
 
 
 def _show_comparison(move: Move) -> bool:
-    both = Comparison(move.writer, move.follower)
+    both = Comparison(move, move.writer, move.follower)
     _, differences = comparison.schemas(move)
     if differences:
         show("The schemas differ:", differences)

@@ -66,7 +66,7 @@ def switch(move: Move, way_back: bool) -> None:
     show(f"Not copied to {new}:", lost)
     show("Roles that cannot log in to the cluster:", _without_password(move))
     confirm(f"Writes stop for some seconds, sessions end, and {old} stays read-only")
-    both = Comparison(old, new)
+    both = Comparison(move, old, new)
     try:
         results = _prepare(move, both, way_back)
         stopped = time.monotonic()
