@@ -23,7 +23,7 @@ HOSTILE = {
 BEFORE_UPGRADE = """
 DROP FUNCTION IF EXISTS public.trip(text, int), public.same, public.as_text(public.mood),
     public.as_json(public.mood), public.as_text(public.moods), public.as_json(public.moods) CASCADE;
-DROP DOMAIN IF EXISTS public.amount CASCADE;
+DROP TYPE IF EXISTS public.priced, public.amount CASCADE;
 """
 
 
