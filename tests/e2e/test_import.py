@@ -336,7 +336,7 @@ def test_the_settings_that_are_printed_for_a_provider_are_deployed() -> None:
     output = pgha("import", HOSTED, *EXCLUDED, "-y")
     roles, databases, _ = map(ast.literal_eval, re.findall(r"= (\{ .*?, })", output))
     password = "SELECT rolpassword FROM pg_authid WHERE rolname = 'web'"
-    roles["shop"] = {}  # it owns the database of the first import
+    roles |= {"app": {}, "shop": {}}  # they own the other databases; --data replaces the setting
     bed.deploy(*page(roles, databases), "--data", parameters(wal_level="logical"))
     assert in_cluster(password, "hosted") == at_source(password, "hosted")
     assert "1 of 1 table" in pgha("import", "--status")
