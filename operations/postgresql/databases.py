@@ -168,7 +168,8 @@ def excess_access(node: Node) -> list[excess.Excess]:
     # A deploy ends the login of a deleted role, and pgha's commands drop their own roles.
     exempt = [*deleted_roles.known(each.settings for each in record.applied.values())]
     if any(name.startswith("pgha_") for name in state["roles"]):
-        exempt += read(TemporaryRoles, **node.server) or []
+        temporary = read(TemporaryRoles, **node.server)
+        exempt += temporary or []
     return [*excess.find(wanted, state, exempt)]
 
 

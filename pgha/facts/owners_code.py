@@ -75,7 +75,7 @@ called (class, id, function, is_run) AS (
     UNION SELECT tableoid, oid, castfunc, true FROM pg_cast
     UNION SELECT tableoid, oid, amproc, true FROM pg_amproc),
 -- Of a name, only the first word is compared, and only as much as PostgreSQL keeps of it.
--- OPERATOR(…) and U&"…" hide a name.
+-- OPERATOR() and U&"" hide a name.
 inlined (function, word) AS MATERIALIZED (
     SELECT oid, left(word, 60) FROM owned, concat(pg_get_expr(proargdefaults, 0), ' ', CASE
         WHEN prolang = 14 AND NOT prosecdef AND proconfig IS NULL
