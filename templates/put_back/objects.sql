@@ -40,7 +40,7 @@ CREATE FUNCTION pg_temp.relation_names(tables oid[]) RETURNS text[] LANGUAGE sql
         WHERE relkind IN ('i', 'I', 'S') AND relnamespace <> 'pg_toast'::regnamespace)
 $$;
 
--- All that DROP … CASCADE would drop, except what PostgreSQL creates and names by itself.
+-- All that DROP with CASCADE would drop, except what PostgreSQL creates and names by itself.
 CREATE FUNCTION pg_temp.dependents(tables oid[], schemas oid[])
 RETURNS TABLE (class int8, id int8, sub int) LANGUAGE sql AS $$
     WITH RECURSIVE dependent (class, id, sub) AS (

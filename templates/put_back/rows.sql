@@ -304,7 +304,7 @@ BEGIN
         SELECT format('ALTER TABLE ONLY %s ENABLE %s %s', owner, CASE mode WHEN 'A' THEN 'ALWAYS' END, name) FROM switches
         UNION ALL SELECT format('UPDATE %s SET pgha_state = pgha_state || %L WHERE pgha_state IN (%L, %L)',
             lost, ': a constraint refuses the old row', 'deleted', 'changed') FROM staged
-        UNION ALL -- after TRUNCATE … RESTART IDENTITY
+        UNION ALL -- after TRUNCATE with RESTART IDENTITY
         SELECT format('SELECT setval(%s, max(%I)) FROM %s HAVING max(%2$I) > coalesce(pg_sequence_last_value(%1$s), 0)',
             seqrelid, attname, relation)
         FROM staged JOIN pg_depend ON refobjid = relation AND classid = 'pg_class'::regclass
