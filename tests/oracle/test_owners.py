@@ -441,6 +441,7 @@ def test_the_role_of_a_killed_run_is_dropped(scene):
     happen(scene, PLAIN, "DROP TABLE t")
     scene.sql(f"CREATE ROLE pgha_put_back_{'0' * 16} SUPERUSER IN ROLE app")
     scene.put_back("t")
+    assert scene.sql("SELECT rolname FROM pg_roles WHERE rolname ~ '^pgha_put_back'") == ""
 
 
 def test_a_database_with_tripwires_returns(scene, monkeypatch):
