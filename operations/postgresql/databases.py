@@ -114,7 +114,7 @@ def _notes(node: Node, wanted: Objects, state: ServerState) -> Iterator[str]:
     for extension in installed_extensions.kept(wanted, state):
         yield f"not updated, because the package has no update path: {extension}"
     for name in databases.closed_databases(wanted, state):
-        yield f"nothing in {name} is changed: it accepts no connections (ALLOW_CONNECTIONS)"
+        yield f"nothing in {name} is changed: it is being loaded, or has ALLOW_CONNECTIONS false"
     if slots.names(node.cluster) and state["wal_level"] != "logical":
         yield "replication slots are created after a restart of PostgreSQL"
     for slot in databases.slot_differences(wanted, state).lost:

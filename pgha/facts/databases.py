@@ -15,11 +15,17 @@ from pgha.model.databases.deleted_roles import IS_SESSION, Access
 from pgha.model.databases.privileges import Grant
 from pgha.model.databases.server_state import ServerState
 from pgha.model.postgres import session
+from pgha.model.sql import UNFINISHED
 from pgha.model.systems.logs import Cause
 
 # One psql session reads all databases. Verifiers stay on the host: their salt and hash are enough
 # to compare them with a password.
-_SERVER = r"""
+_SERVER = rf"""
+\set dumps {{}}
+SELECT to_regclass('{IMPORTS}') IS NOT NULL AS has_imports \gset
+\if :has_imports
+SELECT ARRAY(SELECT database FROM {IMPORTS} WHERE (state->'is_dump')::bool) AS dumps \gset
+\endif
 SELECT json_build_object(
     'in_recovery', pg_is_in_recovery(),
     'wal_level', current_setting('wal_level'),
@@ -80,7 +86,8 @@ SELECT json_build_object(
         FROM pg_authid r WHERE rolname !~ '^pg_'),
     'databases', (SELECT json_object_agg(datname, json_build_object(
         'owner', pg_get_userbyid(datdba),
-        'open', datallowconn,
+        'open', datallowconn AND datname <> ALL (:'dumps')
+            AND shobj_description(oid, 'pg_database') IS DISTINCT FROM '{UNFINISHED}',
         'template', datistemplate,
         'limit', datconnlimit,
         'schemas', json_build_object(),
@@ -102,7 +109,7 @@ SELECT json_build_object(
         LEFT JOIN pg_roles r ON r.oid = grantee) AS entries (entry)),
     'partial', json_build_array(),
     'filled', json_build_array());
-"""
+"""  # noqa: S608  # only constants
 # A database that accepts no connections is left out, also one that was dropped only in part (-2).
 _DATABASE = r"""
 SELECT EXISTS (SELECT FROM pg_database WHERE datname = :'name'

@@ -10,6 +10,8 @@ from pgha.model.text import printable
 SHARED = "postgres"
 # The names of what an import creates for itself begin with this.
 IMPORT_PREFIX = "pgha_import_"
+# Until it is complete, a database has this comment, and only superusers can connect to it.
+UNFINISHED = "pgha is restoring this database"
 DRILL_TABLE = "pgha_drill"
 
 

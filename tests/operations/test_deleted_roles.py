@@ -14,6 +14,7 @@ from pgha.model.databases.deleted_roles import FORMER, Access
 from pgha.model.deploy import record
 from pgha.model.deploy.record import Record
 from pgha.model.errors import ClusterError
+from pgha.model.sql import UNFINISHED
 from pgha.operations import record as recording
 from pgha.operations.postgresql import databases
 from pgha.operations.postgresql import deleted_roles as steps
@@ -293,6 +294,23 @@ def test_the_roles_of_imports_are_read_from_their_table(server: Server) -> None:
     assert ask(server, TemporaryRoles) == []
     server.sql(f"""{CREATE_TABLE}; INSERT INTO {TABLE} VALUES ('shop', '{{"name": "a"}}')""")
     assert ask(server, TemporaryRoles) == ["a", "a_owner"]
+
+
+@needs_postgres
+def test_a_deploy_lets_no_role_into_a_database_that_is_being_loaded(server: Server) -> None:
+    names = ("dumped", "restored", "subscribed")
+    server.sql(
+        "".join(f"CREATE DATABASE {n}; REVOKE ALL ON DATABASE {n} FROM PUBLIC;" for n in names)
+        + f"""{CREATE_TABLE}; COMMENT ON DATABASE restored IS '{UNFINISHED}'; INSERT INTO {TABLE}
+        VALUES ('dumped', '{{"is_dump": true}}'), ('subscribed', '{{"is_dump": false}}')"""
+    )
+    entry = {"owner": "app", "connect": ["guest"]}
+    wanted = server_states.page({"app": {}, "guest": {}}, dict.fromkeys(names, entry))
+    statements = server_states.sql(wanted, ask(server, ServerObjects, schemas={}))
+    server.sql(f"TRUNCATE {TABLE}")
+    assert [each for each in statements if each.startswith("GRANT CONNECT")] == [
+        'GRANT CONNECT ON DATABASE "subscribed" TO "guest";'
+    ]
 
 
 @needs_postgres

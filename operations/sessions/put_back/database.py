@@ -6,7 +6,7 @@ from itertools import accumulate
 import click
 
 from pgha.model.errors import ClusterError
-from pgha.model.sql import literal, name_of
+from pgha.model.sql import UNFINISHED, literal, name_of
 from pgha.model.text import printable, size
 from pgha.operations.sessions import clients
 from pgha.operations.sessions.copies.copy import Database, sql
@@ -14,8 +14,6 @@ from pgha.operations.sessions.put_back import definitions, owners, tables
 from pgha.operations.sessions.put_back.owners import PER_TRANSACTION
 from pgha.operations.util.screen import Line, show, step
 
-# Until it is complete, a database has this comment, and only superusers can connect to it.
-UNFINISHED = "pgha is restoring this database"
 ACL = "aclexplode(coalesce(datacl, acldefault('d', datdba)))"
 DROP_UNFINISHED = f"""
 SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database

@@ -74,7 +74,7 @@ def changes(
         *_drop_databases(wanted, state),
         *_roles(wanted, applied, state, new_passwords(state, passwords)),
         *_databases(wanted, applied, state),
-        *privileges.grant(wanted, existing, state["filled"]),
+        *privileges.grant(wanted, existing, state["filled"], closed),
         *_drop_roles(wanted, state),
         *installed_extensions.own(state),
     ]
@@ -106,7 +106,7 @@ def reversible_changes(wanted: Objects, applied: Objects, state: ServerState) ->
 
 
 def closed_databases(wanted: Objects, state: ServerState) -> list[str]:
-    """Return the databases that accept no connections, so that nothing in them can change."""
+    """Return the databases that accept no connections, or that are being filled."""
     databases = state["databases"]
     return [n for n in present(wanted.databases) if n in databases and not databases[n]["open"]]
 

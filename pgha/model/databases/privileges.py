@@ -88,14 +88,17 @@ def _owner(wanted: Objects, applied: Objects, grant: Grant) -> str:
 
 
 def grant(
-    wanted: Objects, existing: Collection[Grant], filled: Collection[tuple[str, str, str]]
-) -> Iterator[Statement]:
+    wanted: Objects, existing: Collection[Grant], filled: Collection[tuple[str, str, str]],
+    closed: Collection[str],
+) -> Iterator[Statement]:  # fmt: skip
     """Grant what is missing.
 
     + filled: database, kind and schema for schemas that contain tables or sequences. Without any,
       there is nothing to grant on all of them.
+    + closed: the databases to which no further role may connect yet
     """
-    missing = {*_grants(wanted)} - {*existing}
+    missing = {g for g in _grants(wanted) if g.kind != "DATABASE" or g.name not in closed}
+    missing -= {*existing}
     yield from _statements(
         "GRANT", "TO", (g for g in missing if g.creator or g.kind not in READ or g[:3] in filled)
     )

@@ -29,7 +29,8 @@ class RoleState(TypedDict):
 class DatabaseState(TypedDict):
     """A database in PostgreSQL.
 
-    + open: it accepts connections. Otherwise, nothing in it can be read or changed.
+    + open: it accepts connections, and no restore or dump is filling it. Otherwise, a deploy
+      changes nothing in it, and lets no role in.
     + template: PostgreSQL refuses to drop it
     + schemas: their owners, by name
     + extensions: the installed version, the one of the package, and whether ALTER EXTENSION can
