@@ -178,7 +178,7 @@ TASKS = {task.name: task for task in (
     Task("upgrade --test", "day2/upgrade_trial.py", "major anyway",
          uses=DATA, needs=REPOSITORY, runs_in=~(UPGRADE | ADOPTION | NO_PRIMARY), backup="spares"),
     Task("upgrade --major", "day2/upgrade_major.py",
-         "major confirm max_transaction_seconds anyway", "major",
+         "major confirm max_transaction_seconds anyway lose_unlogged_rows", "major",
          runs_in=WAY_BACK | IMPORT, finishes=UPGRADE, site="single", backup="waits"),
     Task("upgrade --keep", "day2/upgrade_keep.py", needs=DATA, runs_in=USUAL | WAY_BACK | PAUSED,
          backup="spares"),

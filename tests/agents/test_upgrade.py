@@ -212,8 +212,8 @@ def test_no_upgrade_is_committed_after_patroni_was_resumed_or_has_another_primar
 
 @pytest.mark.parametrize(
     "world",
-    [World(replayed=9), World(notes={"pools": "busy"}), World(notes={})],
-    ids=["the way back lacks WAL", "a pool is not paused", "the run has ended"],
+    [World(replayed=9), *(World(notes={"pools": n}) for n in ("busy", "rows")), World(notes={})],
+    ids=["the way back lacks WAL", "a pool is not paused", "unlogged rows", "the run has ended"],
 )
 def test_the_old_version_stays_if_the_others_are_not_ready(world: World) -> None:
     assert not primary.run(FakeMember(world, "node1"))

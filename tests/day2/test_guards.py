@@ -87,6 +87,7 @@ DANGERS = [
     (UPGRADE, with_fault("etcd", "node1"), "is not healthy"),
     (MAJOR, with_fault("lag", "node3"), "node3 lags"),
     (MAJOR, stopped("node3"), "node3 is stopped"),
+    (MAJOR, {"unlogged": ["public.cache in app"]}, "--lose-unlogged-rows"),
     (MAJOR, stopped("node1") | with_fault("dedicated", "node1"), "node1 is stopped"),
 ]
 

@@ -82,7 +82,7 @@ def test_pooled_clients_wait_while_a_member_stops(script, tmp_path, name, option
         ("day2/switchover.py", {}, True),
         ("day2/reboot.py", {"reboot_host": "@fake/node2"}, True),
         ("day2/reboot.py", {"reboot_host": "@fake/node3"}, False),
-        ("day2/upgrade_major.py", {"major": "19"}, True),
+        ("day2/upgrade_major.py", {"major": "19", "lose_unlogged_rows": "yes"}, True),
         ("day2/remove.py", {"leaving": "@fake/node2", "leaving_group": "postgres"}, True),
         ("day2/site_switch.py", {"cluster_standby": "../lyon"}, True),
         ("day2/drill.py", {"fault": "switchover"}, True),

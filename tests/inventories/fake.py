@@ -416,7 +416,7 @@ def _outputs(name):
         "ss -Hlntp": "end",
         "read_paths": "end",
         "has_leader": "etcd_server_has_leader 1",
-        "pgha_import": "",
+        "pg_stat_subscription_stats": "",
         "passphrases/main-2.d --repo=1": [str(_noon), "null"],
         "servers.crt": "end",
         "echo plain": "plain",

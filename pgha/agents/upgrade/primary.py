@@ -55,6 +55,8 @@ def prepare(member: Member) -> None:
     pools = member.wait(lambda: member.note("pools"), POOLS_SECONDS)
     if pools is None:
         raise Failure("the run that started this upgrade has ended")
+    if pools == "rows":
+        raise Failure("unlogged tables would lose rows: the next run names them")
     if pools != "paused":
         raise Failure("could not pause the pools: a transaction has stayed open")
 

@@ -19,7 +19,7 @@ HEADING = "Upgrade"
 @click.option("--keep", is_flag=True, help="Keep a major upgrade, and give up its undo.")
 @click.option("--undo", is_flag=True, help="Undo a major upgrade, and discard all later commits.")
 @EXCLUDE
-@options("max_transaction_seconds", "anyway", "confirm")
+@options("max_transaction_seconds", "anyway", "lose_unlogged_rows", "confirm")
 @YES
 def upgrade(preview: bool, exclude: Sequence[str], yes: bool, **data: Any) -> None:
     """Install minor releases, or upgrade PostgreSQL's major version.

@@ -91,6 +91,11 @@ class Options(Component, prefix=""):
     major: Literal[18, 19] | None = Field(
         None, title="Upgrade PostgreSQL to this major version.", description="18 or 19"
     )
+    lose_unlogged_rows: Literal["yes"] | None = Field(
+        None,
+        title="With --major: accept that unlogged tables are empty afterwards.",
+        description="yes, or leave it out",
+    )
     reboot_host: str | None = Field(None, description="the name of a host")
     max_transaction_seconds: int | None = Field(
         None,

@@ -128,6 +128,13 @@ def test_code_of_an_owner_is_refused_unless_it_is_accepted() -> None:
         bed.sql(bed.primary(), "\\c app\nDROP TABLE planted")
 
 
+def test_unlogged_rows_are_refused() -> None:
+    output = pgha(*MAJOR, *CONFIRM, status=1)
+    bed.sql(bed.primary(), "\\c app\nTRUNCATE scratch")
+    assert "public.scratch in app" in output
+    assert "--lose-unlogged-rows" in output
+
+
 def test_code_that_comes_after_the_plan_leaves_the_old_cluster() -> None:
     primary = bed.primary()
     with writing_to_17() as clients, ThreadPoolExecutor() as pool:
@@ -248,7 +255,8 @@ def test_pooled_clients_wait_and_replicas_keep_their_files() -> None:
         bed.sql(bed.primary(), "\\c app\nDELETE FROM orders WHERE id > 100000")
         pgha("backup")
         bed.sql(bed.primary(), "\\c app\nDELETE FROM orders WHERE id > 50000")
-        output = pgha(*MAJOR, *CONFIRM)
+        bed.sql(bed.primary(), "\\c app\nINSERT INTO scratch VALUES (1)")
+        output = pgha(*MAJOR, *CONFIRM, "--lose-unlogged-rows")
     assert clients.pooled_errors == []
     assert "postgresql_version = 18" in output
     primary, (replica,) = bed.primary(), streaming()

@@ -20,9 +20,9 @@ from pgha.model.sql import SHARED
 from pgha.model.systems.extensions import STATEMENTS
 from pgha.model.tasks import command, option
 from pgha.model.text import printable
-from pgha.operations import Commands, guards, operation, pools, postgresql
+from pgha.operations import Commands, guards, operation, pools, postgresql, run
 from pgha.operations.patroni import wal_directory
-from pgha.operations.postgresql import extension_scripts
+from pgha.operations.postgresql import extension_scripts, unlogged
 from pgha.operations.procedures.upgrade.major import scripts
 from pgha.operations.util import files, units
 from pgha.operations.util.reading import read
@@ -49,6 +49,11 @@ def progress_of(name: str, node: Node) -> UpgradeState:
     return progress
 
 
+def unaccepted_loss(node: Node, primary: str) -> str:
+    """Return which unlogged tables would lose rows, or "" if none would or that is accepted."""
+    return "" if run.options().lose_unlogged_rows else unlogged.loss(node, primary)
+
+
 @operation("Start the upgrade on the {role}")
 def start(node: Node, secrets: Secrets, plan: MajorPlan, role: str) -> Commands:
     """Start this member's script, or let an interrupted one continue.
@@ -73,7 +78,9 @@ def upgrade_primary(node: Node) -> Commands:
     """Let the primary's script go on if all pools are paused, and wait until it has ended."""
     if state.is_executing and progress_of(node.name, node).state == "waiting":
         with pools.paused(node.cluster) as unpaused:
-            yield StringCommand(f"echo {'open' if unpaused else 'paused'} >{WORK}/pools")
+            # A table that was empty in the plan may have rows by now.
+            note = "open" if unpaused else "rows" if unaccepted_loss(node, node.name) else "paused"
+            yield StringCommand(f"echo {note} >{WORK}/pools")
             _wait(node, "pg_upgrade")
     else:
         _wait(node, "pg_upgrade")

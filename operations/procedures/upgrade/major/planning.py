@@ -26,7 +26,7 @@ from pgha.operations.postgresql import unlogged
 from pgha.operations.preflight.confirm import require_confirmation
 from pgha.operations.procedures.upgrade import readiness
 from pgha.operations.procedures.upgrade.major import trial
-from pgha.operations.procedures.upgrade.major.members import progress_of
+from pgha.operations.procedures.upgrade.major.members import progress_of, unaccepted_loss
 from pgha.operations.procedures.upgrade.major.way_back import absent, discarded_data
 from pgha.operations.util.errors import readable, report_errors
 from pgha.operations.util.reading import read
@@ -118,6 +118,13 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
     system = _require_upgradable(node, primary)
     trial.refuse_owners_code(node, primary)
     report = trial.require_passed(node, new)
+    if loss := unaccepted_loss(node, primary):
+        raise ClusterError(
+            "cannot upgrade: unlogged tables would lose their rows, also after an undo",
+            "To keep the rows, run ALTER TABLE … SET LOGGED on these tables. Otherwise, add"
+            f" {option('lose_unlogged_rows', 'yes')}.",
+            [loss],
+        )
     began = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC"
     plan = MajorPlan(old, new, primary, choose_keeper(cluster, primary), system, began)
     followers = [m.name for m in cluster.promotable_members if m.name not in (primary, plan.keeper)]

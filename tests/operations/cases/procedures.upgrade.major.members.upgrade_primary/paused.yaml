@@ -1,6 +1,7 @@
 facts:
   MajorProgress:
     state: waiting
+  UnloggedTables: []
 peers:
   haproxy:
     PoolAction: true
