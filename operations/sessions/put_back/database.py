@@ -6,7 +6,7 @@ from itertools import accumulate
 import click
 
 from pgha.model.errors import ClusterError
-from pgha.model.sql import UNFINISHED, literal, name_of
+from pgha.model.sql import DATABASE_ACL, IS_UNFINISHED, UNFINISHED, literal, name_of
 from pgha.model.text import printable, size
 from pgha.operations.sessions import clients
 from pgha.operations.sessions.copies.copy import Database, sql
@@ -14,18 +14,14 @@ from pgha.operations.sessions.put_back import definitions, owners, tables
 from pgha.operations.sessions.put_back.owners import PER_TRANSACTION
 from pgha.operations.util.screen import Line, show, step
 
-ACL = "aclexplode(coalesce(datacl, acldefault('d', datdba)))"
 DROP_UNFINISHED = f"""
-SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database
-WHERE shobj_description(oid, 'pg_database') = '{UNFINISHED}' AND (datconnlimit = 0 OR NOT EXISTS (
-    SELECT FROM {ACL}
-    WHERE privilege_type = 'CONNECT' AND pg_get_userbyid(grantee) !~ '^{owners.PREFIX}')) \\gexec
+SELECT format('DROP DATABASE %I (FORCE)', datname) FROM pg_database WHERE {IS_UNFINISHED} \\gexec
 """
 # A grantor comes before the roles that have the privilege from it.
 MAY_CONNECT = f"""
 SELECT role, format('SET ROLE %s; GRANT CONNECT ON DATABASE %I TO %I %s; SET ROLE NONE;',
     grantor::regrole, datname, role, CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) AS again
-FROM pg_database, {ACL} WITH ORDINALITY,
+FROM pg_database, {DATABASE_ACL} WITH ORDINALITY,
     coalesce(pg_get_userbyid(nullif(grantee, 0)), 'public') role
 WHERE datname = current_database() AND privilege_type = 'CONNECT' ORDER BY ordinality
 """

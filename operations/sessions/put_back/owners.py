@@ -17,7 +17,7 @@ from typing import Any
 from pgha.model.errors import ClusterError
 from pgha.model.postgres.session import GROUPS, conninfo, options
 from pgha.model.secrets.scram import verifier
-from pgha.model.sql import array, literal, name_of
+from pgha.model.sql import PUT_BACK_PREFIX, array, literal, name_of
 from pgha.model.systems.platforms import version_of
 from pgha.model.text import printable, some
 from pgha.operations import guards
@@ -25,14 +25,14 @@ from pgha.operations.sessions.copies.copy import Database, sql
 from pgha.operations.sessions.psql import VALUES, Session, SessionError
 from pgha.operations.util.screen import tell
 
-SUPERUSER, PREFIX = "postgres", "pgha_put_back_"
+SUPERUSER = "postgres"
 NOT_ALLOWED = "42501"  # SQLSTATE
 # Other sessions wait behind a lock that is not granted yet.
 LOCK_TIMEOUT = "30s"
 PER_TRANSACTION = 500  # objects: it has a lock on each of them
 # The roles of this run and of killed ones. One that owns something in another database has to wait.
 DROP_ROLES = f"""DO $$DECLARE role name; BEGIN
-    FOR role IN SELECT rolname FROM pg_roles WHERE rolname ~ '^{PREFIX}[0-9a-f]{{16}}$'
+    FOR role IN SELECT rolname FROM pg_roles WHERE rolname ~ '^{PUT_BACK_PREFIX}[0-9a-f]{{16}}$'
         AND oid NOT IN (SELECT usesysid FROM pg_stat_activity WHERE usesysid IS NOT NULL)
     LOOP
         EXECUTE format('ALTER ROLE %I NOLOGIN NOSUPERUSER; DROP OWNED BY %1$I CASCADE', role);
@@ -300,7 +300,7 @@ def _refusal(step: Step, refuse: Callable[[], None]) -> str | None:
 @contextmanager
 def logged_in(copy: Database, live: Database) -> Iterator[Login]:
     """Yield a login on the primary. The session of the copy needs owners.sql."""
-    name, password = PREFIX + secrets.token_hex(8), secrets.token_hex()
+    name, password = PUT_BACK_PREFIX + secrets.token_hex(8), secrets.token_hex()
     version = version_of(live.tools.bin)
     changes = {**VALUES, "search_path": "pg_catalog,pg_temp", "event_triggers": None}
     changes |= {"lock_timeout": LOCK_TIMEOUT, "client_encoding": "UTF8"}

@@ -27,7 +27,7 @@ from pgha.model.settings.databases import (
     present,
 )
 from pgha.model.settings.types import RoleName, accepts
-from pgha.model.sql import IMPORT_PREFIX, SHARED, Statement, literal, name_of
+from pgha.model.sql import IMPORT_PREFIX, PUT_BACK_PREFIX, SHARED, Statement, literal, name_of
 from pgha.model.systems.extensions import split
 
 # Parameters whose values are lists of names.
@@ -55,7 +55,7 @@ def schemas_to_read(wanted: Objects, applied: Objects) -> dict[str, set[str]]:
     return schemas
 
 
-TEMPORARY = (IMPORT_PREFIX, "pgha_psql_", "pgha_put_back_")  # the roles of pgha's commands
+TEMPORARY = (IMPORT_PREFIX, "pgha_psql_", PUT_BACK_PREFIX)  # the roles of pgha's commands
 
 
 def changes(
