@@ -95,6 +95,7 @@ def _reading_scripts(node: Node) -> list[File]:
     )
     timelines = files.render(
         "pgbackrest/pgha-timelines.j2",
+        **node.server,
         stanza=cluster.stanza,
         socket_dir=SOCKET_DIR,
         data_dir=cluster.postgresql.data_dir,

@@ -88,6 +88,17 @@ def test_a_promotion_skips_the_number_of_a_stray_timeline(is_planned):
     assert "restored in" in pgha("test-backup")
 
 
+def test_a_replica_restarts_with_a_stray_history():
+    _, (replica, _) = needs.roles()
+    timeline = int(archive_wal()[:8], 16)
+    history = f"{WAL}/{timeline + 1:08X}.history"
+    plant = f"printf '{timeline}\\t0/10\\tx\\n' >{history}; touch -d '2 minutes ago' {history}"
+    bed.on(replica, plant, user="postgres")
+    pgha("restart", replica, "-y", "--anyway")
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy, deadlines.REJOIN)
+    bed.on(replica, f"test ! -e {history}")
+
+
 def test_the_manual_repairs_a_number_that_was_reused():
     _, stray = archive_a_stray_timeline("reused")
     _, (candidate, _) = needs.roles()

@@ -271,3 +271,20 @@ def test_a_delayed_replica_gets_a_skipped_history_only_with_the_leaders(tmp_path
     assert archive.get(SEGMENT) == 1, "the segment may reach past a fork"
     assert archive.get(HISTORY, "pg_wal/RECOVERYHISTORY") == status
     assert (tmp_path / "pg_wal" / HISTORY).exists() == (status == 0)
+
+
+@pytest.mark.parametrize(
+    ("age", "own", "leaders", "stays"),
+    [(61, 2, 2, False), (0, 2, 2, True), (61, 3, 2, True), (61, 2, 3, True), (61, 2, None, True)],
+)
+def test_a_stray_history_leaves_pg_wal(archive: Archive, age, own, leaders, stays) -> None:
+    """PostgreSQL would read it there, and refuse to start."""
+    history, control = archive.folder / "pg_wal" / HISTORY, archive.folder / "pg_controldata"
+    history.parent.mkdir()
+    history.touch()
+    os.utime(history, (time.time() - age,) * 2)
+    control.write_text(f'#!/bin/sh\necho "Min recovery ending loc\'s timeline: {own}"')
+    control.chmod(0o755)
+    leader = {"name": "node1", "role": "leader", "state": "running", "timeline": leaders}
+    (archive.folder / "curl").write_text(f"echo '{json.dumps([leader] if leaders else [])}'")
+    assert [archive.get(HISTORY), archive.queries, history.exists()] == [1, [], stays]

@@ -7,6 +7,8 @@ import time
 import pytest
 
 from pgha.operations.util import files
+from pgha.operations.util.wait import within
+from tests.support.local_postgres import Server, needs_postgres, running_server, temporary_home
 
 
 @pytest.fixture
@@ -15,7 +17,9 @@ def run(tmp_path):
     script = files.render(
         "pgbackrest/pgha-timelines.j2",
         stanza="pgha", socket_dir=tmp_path, data_dir=tmp_path, unreachable=tmp_path / "unreachable",
+        psql="sh psql", port=Server.port,
     )  # fmt: skip
+    (tmp_path / "psql").write_text("echo t")
     for name in ("pg_wal", "archive"):
         (tmp_path / name).mkdir()
     (tmp_path / "pgbackrest").write_text('#!/bin/sh\necho "$4" >>log\ncp "archive/$4" "$5"\n')
@@ -72,3 +76,43 @@ def test_a_repository_that_hangs_is_queried_once(run, tmp_path):
 def test_a_bucket_that_is_unreachable_is_not_queried(run, tmp_path):
     (tmp_path / "unreachable").touch()
     assert run("reserve") == ([], [])
+
+
+@pytest.mark.slow
+@needs_postgres
+def test_a_history_is_not_copied_while_its_fork_waits_to_be_replayed(run, tmp_path):
+    """PostgreSQL would follow it, and so would each restore after the promotion."""
+
+    def write():
+        primary.sql("SELECT pg_logical_emit_message(true, 'a', 'b')")
+        end = primary.sql("SELECT pg_current_wal_flush_lsn()")
+        assert within(lambda: has("receive", end), 30)
+        return end
+
+    def has(kind, lsn):
+        return replica.sql(f"SELECT pg_last_wal_{kind}_lsn() >= '{lsn}'") == "t"
+
+    def is_copied(fork):
+        for file in (*tmp_path.glob("pg_wal/*"), *tmp_path.glob("pgha-timelines-*")):
+            file.unlink()
+        (tmp_path / "archive/00000003.history").write_text(f"1\t0/10\tx\n\n2\t{fork}\tx\n")
+        put(tmp_path / "pg_wal", [2])
+        return run("reserve")[0] == [2, 3]
+
+    with running_server() as primary, temporary_home() as home:
+        replica = Server(home)
+        primary.run("pg_basebackup", "-RN", "-c", "fast", "-D", replica.data)
+        replica.start()
+        try:
+            psql = f'exec {replica.bin}/psql -h {home} -U postgres "$@"'
+            (tmp_path / "psql").write_text(psql)
+            replica.sql("SELECT pg_wal_replay_pause()")
+            fork, end = write(), write()
+            assert not is_copied(fork)
+            assert is_copied("FF/0"), "none of its WAL is beyond this fork"
+            replica.sql("SELECT pg_wal_replay_resume()")
+            assert within(lambda: has("replay", end), 30)
+            assert is_copied(fork)
+        finally:
+            replica.run("pg_ctl", "stop", "-D", replica.data, "-m", "immediate")
+        assert not is_copied(fork), "PostgreSQL does not answer"
