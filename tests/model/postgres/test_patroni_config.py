@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from pgha.model.postgres.patroni_config import APPLIED, dynamic_configuration, merge
+from pgha.model.postgres.patroni_config import APPLIED, dynamic_configuration, merge, parameters
 from tests.support.clusters import cluster_with
 
 
@@ -174,3 +174,8 @@ def test_a_replica_takes_over_when_a_minority_of_the_members_is_lost(members: in
     quorum = (members - 1) - confirming
     lost = max(1, (members - 1) // 2)  # the primary among them
     assert quorum <= members - lost - 1
+
+
+def test_lock_waits_are_not_logged_every_two_seconds() -> None:
+    """Before PostgreSQL 19, each check of the client repeats the message of log_lock_waits."""
+    assert parameters(cluster_with())["client_connection_check_interval"] == "30s"
