@@ -55,7 +55,11 @@ ACCESS = (
     "DO 'BEGIN CREATE ROLE pgbouncer; EXCEPTION WHEN duplicate_object THEN END';",
     f"ALTER ROLE pgbouncer {SERVICE};",
     "CREATE SCHEMA IF NOT EXISTS pgbouncer;",
-    "ALTER SCHEMA pgbouncer OWNER TO postgres;",
+    # On an adopted server, the owner may be an old PgBouncer's role, with its own function there.
+    "SELECT 'ALTER SCHEMA pgbouncer OWNER TO postgres', ("
+    "SELECT format('GRANT USAGE ON SCHEMA pgbouncer TO %s', nspowner::regrole) FROM pg_proc"
+    " WHERE pronamespace = n.oid AND proname <> 'verifier' LIMIT 1)"
+    " FROM pg_namespace n WHERE nspname = 'pgbouncer' \\gexec",
     "CREATE OR REPLACE FUNCTION pgbouncer.verifier(role text)"
     " RETURNS TABLE (rolname text, rolpassword text) LANGUAGE sql STABLE SECURITY DEFINER"
     f" SET search_path = {SEARCH_PATH} AS $${VERIFIER}$$;",

@@ -2,12 +2,14 @@
 
 from pyinfra import host, state
 
+from pgha.facts.footprint import MatchingPaths
 from pgha.facts.postgresql import RoleAdditions, RoleLimits
 from pgha.facts.together import Request
 from pgha.model.cluster import Node
-from pgha.operations import Commands, operation, postgresql
+from pgha.model.procedures import adopt
+from pgha.operations import Commands, operation, postgresql, run
 from pgha.operations.pgbouncer import USER
-from pgha.operations.util.reading import read
+from pgha.operations.util.reading import read, read_if_up
 from pgha.operations.util.screen import say
 
 ROLES = [*postgresql.SYSTEM_ROLES, USER]
@@ -21,6 +23,8 @@ def exempt_roles(node: Node) -> Commands:
     copies files.
     """
     additions, limits = (read(fact, **arguments) or [] for fact, arguments in requests(node))
+    if additions and _can_undo_adoption(node):  # the old services may need them
+        additions = []
     if state.is_executing:
         for statement in additions:  # a person may want to grant this to another role
             say(statement)
@@ -30,6 +34,12 @@ def exempt_roles(node: Node) -> Commands:
         yield postgresql.sql(node, ["SET synchronous_commit = local;", *statements])
     else:
         host.noop("nothing to change")
+
+
+def _can_undo_adoption(node: Node) -> bool:
+    """Look on all members, since one that was added after the adoption has none of its files."""
+    names = (each.name for each in node.cluster.postgres_members if each.name in run.active_hosts())
+    return any(read_if_up(MatchingPaths, name, patterns=[adopt.DIRECTORY]) for name in names)
 
 
 def requests(node: Node) -> list[Request]:

@@ -15,7 +15,6 @@ from pgha.facts import Fact
 from pgha.facts.each_database import EachDatabase
 from pgha.model.postgres import session
 from pgha.model.postgres.requirements import DataNeeds
-from pgha.model.procedures import adopt
 
 T = TypeVar("T")
 # A condition for a row of pg_authid, and the options of ALTER ROLE that make it true.
@@ -229,31 +228,42 @@ class RoleAdditions(RoleLimits):
 
     They log in to the database postgres, so what they have in other databases stays. So do their
     timeouts and logging, the members of `monitoring`, and privileges that give no access alone.
-    Nothing is taken while an adoption can be undone, since the old services may need it.
+    So does SELECT on catalogs that everyone can read by default: a hardened server grants it by
+    name, and pg_rewind needs it.
+
+    A superuser's REVOKE removes only the owner's grants, so those of others are revoked as them.
     """
 
     query = f"""
 WITH own AS (SELECT * FROM pg_roles WHERE rolname = ANY (string_to_array(:'roles', ','))),
 shared AS (SELECT * FROM pg_database WHERE datname = 'postgres'),
-object (kind, name, part, acl) AS (
-    SELECT 'TABLE', oid::regclass::text, NULL, relacl FROM pg_class
-    UNION ALL SELECT 'TABLE', attrelid::regclass::text, '(' || quote_ident(attname) || ')', attacl
-        FROM pg_attribute WHERE attacl IS NOT NULL AND NOT attisdropped
-    UNION ALL SELECT 'ROUTINE', oid::regprocedure::text, NULL, proacl FROM pg_proc
+object (kind, name, part, acl, owner) AS (
+    SELECT 'TABLE', oid::regclass::text, NULL, relacl, relowner FROM pg_class
+    UNION ALL SELECT 'TABLE', oid::regclass::text, '(' || quote_ident(attname) || ')', attacl,
+        relowner FROM pg_attribute JOIN pg_class ON oid = attrelid
+        WHERE attacl IS NOT NULL AND NOT attisdropped
+    UNION ALL SELECT 'ROUTINE', oid::regprocedure::text, NULL, proacl, proowner FROM pg_proc
         WHERE proacl IS NOT NULL
-    UNION ALL SELECT 'SCHEMA', quote_ident(nspname), NULL, nspacl FROM pg_namespace
-    UNION ALL SELECT 'DATABASE', 'postgres', NULL, datacl FROM shared
-    UNION ALL SELECT 'PARAMETER', quote_ident(parname), NULL, paracl FROM pg_parameter_acl),
+    UNION ALL SELECT 'SCHEMA', quote_ident(nspname), NULL, nspacl, nspowner FROM pg_namespace
+    UNION ALL SELECT 'DATABASE', 'postgres', NULL, datacl, datdba FROM shared
+    UNION ALL SELECT 'PARAMETER', quote_ident(parname), NULL, paracl, 10 FROM pg_parameter_acl),
+readable (privilege_type, name) AS (
+    SELECT privilege_type, objoid::regclass::text FROM pg_init_privs, aclexplode(initprivs)
+    WHERE classoid = 'pg_class'::regclass AND objsubid = 0 AND grantee = 0
+    AND privilege_type = 'SELECT'),
 kept (rolname, name) AS (
     SELECT 'rewind_user', unnest(ARRAY{REWIND_FUNCTIONS})::regprocedure::text
     UNION VALUES ('pgbouncer', 'pgbouncer.verifier(text)'), ('monitoring', 'pg_monitor')
     UNION SELECT rolname, 'pg_use_reserved_connections' FROM own)
 SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
-    SELECT format('REVOKE %s %s ON %s %s FROM %I CASCADE;',
-        privilege_type, part, kind, name, rolname)
-    FROM object, aclexplode(acl) JOIN own ON own.oid = grantee
+    SELECT CASE grantor WHEN owner THEN revoke ELSE format('DO %L;', format(
+        'BEGIN SET LOCAL ROLE %s; %s EXCEPTION WHEN insufficient_privilege THEN END',
+        grantor::regrole, revoke)) END
+    FROM object, aclexplode(acl) JOIN own ON own.oid = grantee,
+    format('REVOKE %s %s ON %s %s FROM %I CASCADE;', privilege_type, part, kind, name, rolname)
+        AS revoke
     WHERE grantee <> grantor AND privilege_type NOT IN ('CONNECT', 'USAGE')
-    AND (rolname, name) NOT IN (TABLE kept)
+    AND (rolname, name) NOT IN (TABLE kept) AND (privilege_type, name) NOT IN (TABLE readable)
     UNION SELECT format('REVOKE %s FROM %s %s CASCADE;', roleid::regrole, member::regrole,
         (SELECT 'GRANTED BY ' || quote_ident(rolname) FROM pg_roles WHERE oid = grantor))
     FROM pg_auth_members, own WHERE (own.oid = roleid AND rolname <> 'monitoring')
@@ -263,8 +273,7 @@ SELECT coalesce(json_agg(statement ORDER BY statement), '[]') FROM (
     LEFT JOIN shared ON shared.oid = setdatabase,
     unnest(setconfig) entry, split_part(entry, '=', 1) name
     WHERE setdatabase IN (0, shared.oid) AND name !~ '_timeout$|^log_|^pgaudit[.]'
-) AS statements (statement)
-WHERE NOT pg_is_in_recovery() AND pg_stat_file('{adopt.DIRECTORY}', true) IS NULL
+) AS statements (statement) WHERE NOT pg_is_in_recovery()
 """  # noqa: S608
 
 

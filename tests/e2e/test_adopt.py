@@ -92,6 +92,11 @@ def test_a_standalone_server(tmp_path, monkeypatch) -> None:
     after = bed.on("node1", FINGERPRINT, check=False), bed.sql("node1", PASSWORDS)
     assert ({*before[0].splitlines()} - {*after[0].splitlines()}, before[1]) == (set(), after[1])
     assert bed.sql("node1", "TABLE pg_replication_slots") == ""
+    privileges = (
+        "SELECT has_database_privilege('public', 'template1', 'CONNECT'),"
+        " has_function_privilege('rewind_user', 'pg_read_binary_file(text)', 'EXECUTE')"
+    )
+    assert bed.sql("node1", privileges) == "t|f"
     assert "was undone" in pgha("deploy", "-y", folder=folder, status=1)
     with writing(last):  # removes what the undo has left, and nothing of the old service
         pgha("destroy", "--confirm", "shop", folder=folder)

@@ -64,6 +64,7 @@ KEPT = """
 ALTER ROLE replicator SET statement_timeout = '1h'; ALTER ROLE monitoring SET log_statement = none;
 ALTER ROLE postgres SET work_mem = '1GB'; GRANT monitoring TO app;
 GRANT USAGE ON SCHEMA public TO monitoring;
+REVOKE SELECT ON pg_tablespace FROM PUBLIC; GRANT SELECT ON pg_tablespace TO rewind_user;
 CREATE TABLE own (); ALTER TABLE own OWNER TO monitoring; GRANT SELECT ON own TO app;
 CREATE DATABASE shop; GRANT ALL ON DATABASE shop TO replicator;
 ALTER ROLE replicator IN DATABASE shop SET work_mem = '1GB';
@@ -73,28 +74,26 @@ CREATE TABLE orders (); GRANT SELECT ON orders TO replicator;
 
 
 def ask(server: Server, fact: Any, roles: Sequence[str] = ()) -> Any:
-    query = fact.query.replace(adopt.DIRECTORY, str(server.home / "adopt"))
     return json.loads(
-        server.sql(f"SET search_path = pg_catalog;\n\\set roles {','.join(roles)}\n{query}")
+        server.sql(f"SET search_path = pg_catalog;\n\\set roles {','.join(roles)}\n{fact.query}")
     )
 
 
-def steps(server: Server) -> Iterator[list[str]]:
+def steps(server: Server, is_adopted: bool) -> Iterator[list[str]]:
     """Yield the statements of each step of a deploy, after the one before has run."""
     roles = server.sql("SELECT rolname FROM pg_roles").split()
     yield [statement for name, statement in postgresql.CREATE.items() if name not in roles]
     yield [] if pgbouncer.is_granted(ask(server, PoolerAccess)) else [*pgbouncer.ACCESS]
     cluster = cluster_with(monitoring_networks=["10.9.0.0/24"])
     node = Node(cluster, cluster.host("node1"), harness.PLATFORMS["debian"], cores=2)
-    yield [
-        each for fact, given in limits.requests(node) for each in ask(server, fact, given["roles"])
-    ]
+    requests = [each for each in limits.requests(node) if each[0] is RoleLimits or not is_adopted]
+    yield [each for fact, given in requests for each in ask(server, fact, given["roles"])]
     yield [] if ask(server, MonitoringRole)["exists"] else [*exporters.CREATE_ROLE]
 
 
-def deploy(server: Server) -> int:
+def deploy(server: Server, is_adopted: bool = False) -> int:
     """Return the number of steps that have changed something."""
-    return len([server.sql("\n".join(statements)) for statements in steps(server) if statements])
+    return len([server.sql("\n".join(each)) for each in steps(server, is_adopted) if each])
 
 
 def dump(server: Server) -> set[str]:
@@ -140,6 +139,65 @@ def test_a_deploy_keeps_what_is_the_users_own() -> None:
         assert not deploy(server)
 
 
+def test_a_deploy_revokes_what_a_third_role_has_granted() -> None:
+    with running_server() as server:
+        deploy(server)
+        server.sql("""
+            CREATE ROLE "d'b a"; CREATE TABLE s (); GRANT SELECT ON s TO "d'b a" WITH GRANT OPTION;
+            SET ROLE "d'b a"; GRANT SELECT ON s TO replicator WITH GRANT OPTION;
+            SET ROLE replicator; GRANT SELECT ON s TO monitoring;
+        """)
+        assert [deploy(server), deploy(server)] == [1, 0]
+        assert server.sql("SELECT has_table_privilege('replicator', 's', 'SELECT')") == "f"
+
+
+OLD_POOLER = """
+CREATE SCHEMA pgbouncer AUTHORIZATION {0}; CREATE FUNCTION pgbouncer.auth() RETURNS int RETURN 1;
+"""
+
+
+@pytest.mark.parametrize("pooler", ["", "old"])
+def test_an_undone_adoption_returns_the_privileges_as_they_were(pooler: str) -> None:
+    script = text_of("debian", "node1", adopt.SCRIPT)
+    (save,) = re.findall(r"(?s)privileges.sql\" <<'SQL'\n(.*?)\nSQL\n", script)
+    (undo,) = re.findall(r"(?s)<<'SQL' \| old_sql\n(.*?)\nSQL\n", script)
+    with running_server() as server:
+        server.sql(f"""
+            CREATE ROLE old; CREATE ROLE shop; CREATE ROLE pgbouncer; CREATE ROLE later;
+            CREATE SCHEMA "it's"; GRANT ALL ON SCHEMA "it's", public TO PUBLIC;
+            CREATE SCHEMA gone; GRANT ALL ON SCHEMA gone TO PUBLIC;
+            GRANT EXECUTE ON FUNCTION lo_put TO shop;
+            ALTER DATABASE postgres SET lock_timeout = '1h';
+            {OLD_POOLER.format(pooler) if pooler else ""}
+        """)
+        saved = server.sql(f"SET search_path = pg_catalog;\n{save}")
+        server.sql("DROP SCHEMA gone")
+        before = access(server)
+        deploy(server, is_adopted=True)
+        server.sql("""
+            REVOKE CONNECT ON DATABASE template1 FROM PUBLIC;
+            REVOKE CREATE ON SCHEMA "it's", public FROM PUBLIC;
+            GRANT CREATE ON SCHEMA public TO shop;
+            REVOKE TEMP ON DATABASE postgres FROM PUBLIC; GRANT TEMP ON DATABASE postgres TO shop;
+            REVOKE EXECUTE ON FUNCTION lo_put, lowrite FROM PUBLIC;
+            GRANT CREATE ON DATABASE postgres TO later;
+        """)
+        assert not pooler or server.sql(f"SET ROLE {pooler}; SELECT pgbouncer.auth()") == "1"
+        for _ in range(2):
+            server.sql(f"SET search_path = pg_catalog;\n{saved}\n{undo}")
+            assert access(server) ^ before == {"postgres|CREATE|later"}
+
+
+def access(server: Server) -> set[str]:
+    """Return the dump without the attributes of roles, and the privileges that it leaves out."""
+    databases = server.sql(
+        "SELECT datname, privilege_type, grantee::regrole"
+        " FROM pg_database, aclexplode(coalesce(datacl, acldefault('d', datdba)))"
+    )
+    lines = {*dump(server), *databases.splitlines()}
+    return {line for line in lines if not re.match(r"(CREATE|ALTER) ROLE \w+(;| WITH)", line)}
+
+
 def test_an_undone_adoption_returns_the_roles_as_they_were() -> None:
     script = text_of("debian", "node1", adopt.SCRIPT)
     (save,) = re.findall(r"(?s)roles.sql\" <<'SQL'\n(.*?)\nSQL\n", script)
@@ -153,8 +211,7 @@ def test_an_undone_adoption_returns_the_roles_as_they_were() -> None:
             GRANT SELECT ON pg_shadow TO pgbouncer; ALTER ROLE pgbouncer SET search_path = a, b;
         """)
         before, statements = dump(server), server.sql(save)
-        (server.home / "adopt").mkdir()
-        deploy(server)
+        deploy(server, is_adopted=True)
         server.sql("ALTER ROLE postgres PASSWORD 'new'; CREATE ROLE pgha LOGIN PASSWORD 'new'")
         assert before - dump(server)
         server.run("pg_ctl", "stop", "-D", server.data)
