@@ -165,6 +165,28 @@ class ArchiveListing(PgbackrestFact[Archive | None]):
         return Archive(frozenset(segments), histories, path=output[0])
 
 
+class ArchiveTime(PgbackrestFact[int | None]):
+    """Return when a segment was archived, in seconds since the epoch; None if that is unknown.
+
+    + archive: the path of an `Archive`
+    """
+
+    @override
+    def command(
+        self, stanza: str, archive: str, segment: str, repository: int = 1, config: str = "",
+        past: str = "",
+    ) -> StringCommand:  # fmt: skip
+        words = shlex.join([f"--filter=^{segment}-", f"{archive}/{segment[:16]}"])
+        return StringCommand(
+            f"{_backrest(stanza, repository, config, past)}"
+            f" backrest --output=json repo-ls {words} || echo '{{}}'"
+        )
+
+    @override
+    def process(self, output: list[str]) -> int | None:
+        return max(map(int, re.findall(r'"time":(\d+)', "".join(output))), default=None)
+
+
 class CatalogLabels(PgbackrestFact[list[str] | None]):
     """Return the labels of the backups of all databases in a repository; None if unreadable."""
 

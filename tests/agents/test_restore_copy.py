@@ -522,3 +522,20 @@ def test_a_silent_connection_loses_its_lent_copy(restore_test):
     module.write_text(module.read_text().replace("SILENT_SECONDS = 90", "SILENT_SECONDS = 2"))
     with kept(restore_test, "lend"):
         pass
+
+
+@pytest.mark.parametrize("fault", ["refuse", "unreachable", ""])
+def test_only_a_restore_point_that_is_not_in_the_wal_is_searched_in_an_older_backup(
+    restore_test: RestoreTest, fault: str
+) -> None:
+    (restore_test.folder / "pg_ctl").write_text(PG_CTL.replace("[ -e slow ]", "exit 1; :"))
+    (restore_test.folder / (fault or "nothing")).touch()
+    done = restore_test.call(
+        "dump", "x", "app", "", "", "recovery_target_name = 'a'", "1", LABEL, "20250101-010000F"
+    )
+    assert ("earlier restore point" if fault else "no backup leads") in done.stderr
+
+
+def test_an_upgrade_test_needs_all_wal(restore_test: RestoreTest) -> None:
+    restore_test.segment("00000001000000000000000A").unlink()
+    assert "but the archive goes on to" in restore_test.call("with", "true").stderr

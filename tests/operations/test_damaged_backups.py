@@ -6,6 +6,7 @@ import pytest
 
 from pgha.agents.common.wal import SEGMENT_BYTES, segment_name
 from pgha.model.errors import ClusterError
+from pgha.model.procedures import times
 from pgha.model.procedures.restore.pitr import Archive, Backup, skip_tablespaces
 from pgha.model.procedures.restore.targets import parse_target
 from pgha.operations.pgbackrest import inspection
@@ -32,7 +33,7 @@ def _cluster(monkeypatch) -> None:
 
 def chosen(target: str, found: Any, earlier: Any = None, **source: Any) -> tuple[str, str]:
     cluster = cluster_with()
-    facts = {"RepositoryDamage": found, "LastInspection": (1, earlier or {})}
+    facts = {"RepositoryDamage": found, "LastInspection": (1, earlier or {}), "ArchiveTime": 250}
     repository = BackupSource("repository main", "pgbackrest", "pgha", **source)
     host = harness.FakeHost("pgbackrest", facts, cluster, harness.Outcome())
     with harness._fake_pyinfra({}, cluster, host):
@@ -50,6 +51,7 @@ def test_the_last_intact_backup_replaces_a_damaged_one(found, earlier) -> None:
     ("target", "found", "end"),
     [
         (NEW, {NEW: EMPTY}, f"the last intact one is {OLD}"),
+        ("name:before the release", {NEW: EMPTY}, f"the last intact one is {OLD}"),
         ("latest", {NEW: EMPTY, OLD: EMPTY}, "no other one is intact"),
     ],
 )
@@ -114,4 +116,9 @@ def test_later_backups_inherit_the_damage_of_what_they_build_on(damaged, cause, 
 
 @pytest.mark.parametrize("source", [{"as_of": "2026-03-02 10:00:00+00"}, {"config": "/source"}])
 def test_present_damage_says_nothing_about_other_files(source) -> None:
-    assert chosen("latest", {NEW: EMPTY}, **source) == (NEW, "")
+    assert chosen("xid:734", {NEW: EMPTY}, **source) == (NEW, "")
+
+
+def test_latest_says_where_the_wal_of_a_bucket_ended_at_an_earlier_time() -> None:
+    assert f"ends at {times.local(250)}" in chosen("latest", {}, as_of="then")[1]
+    assert chosen("latest", {}, as_of="then", view="/view") == (NEW, "")

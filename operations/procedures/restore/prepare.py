@@ -150,7 +150,7 @@ def new_plan(
     is_other = _is_other_database(cluster, backups["system"], hosts)
     notes += _check_main_repository(cluster, source, is_other)
     notes += [*abandoned(recovery_target, path, archive), *ignored(archive)]
-    path = skip_tablespaces(path, read_tablespaces(source, path))
+    path = skip_tablespaces(path, read_tablespaces(source, path), recovery_target.kind == "name")
     needed_mib = _require_space(cluster, path, hosts)
     directories = [d for progress in hosts.values() for d in progress["directories"].values()]
     plan = RestorePlan(

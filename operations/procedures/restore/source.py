@@ -12,13 +12,26 @@ from pyinfra.api import FactBase
 from pgha.agents.common import wal
 from pgha.facts.archive import ArchivedSegment, config_option, later_options, past_option
 from pgha.facts.footprint import MatchingPaths
-from pgha.facts.restorable import ArchiveListing, BackupTablespaces, Restorable, RestorableBackups
+from pgha.facts.restorable import (
+    ArchiveListing,
+    ArchiveTime,
+    BackupTablespaces,
+    Restorable,
+    RestorableBackups,
+)
 from pgha.facts.seals import ReaderLogin, SealedView
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.procedures import times
 from pgha.model.procedures.restore import timelines
-from pgha.model.procedures.restore.pitr import Archive, RecoveryPath, could_reach, find_path
+from pgha.model.procedures.restore.pitr import (
+    Archive,
+    RecoveryPath,
+    could_reach,
+    find_path,
+    segments_of,
+    timeline_history,
+)
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.secrets import overlays
 from pgha.model.settings.backups import DirectSource
@@ -284,11 +297,12 @@ def choose_path(
     path = find_path(target, every, archive, now)
     # The inspection reads only this cluster's present files.
     if source.config or source.as_of or source.is_former:
-        return path, []
+        return path, _end_of_bucket(source, target, archive)
     labels = (backup.label for backup in every)
     damage = inspection.known(run.cluster(), source.number, source.host, INSPECTION_SECONDS, labels)
     intact, notes = [backup for backup in every if backup.label not in damage], list[str]()
-    if (label := path.backups[0].label) in damage:
+    # From an older backup, recovery would stop at an earlier restore point of the same name.
+    if (label := path.backups[0].label) in damage and target.kind != "name":
         with suppress(ClusterError):
             first = find_path(target, intact, archive, now).backups[0]
             # Older ones stay: they are only tried if the target lies before the newer ones.
@@ -302,6 +316,19 @@ def choose_path(
         effect = f"the restore fails if it needs that part, and {others}"
         notes.append(f"backup {label} is damaged: {damage[label]}; {effect}")
     return path, notes
+
+
+def _end_of_bucket(source: BackupSource, target: Target, archive: Archive) -> list[str]:
+    """Return a note on where `latest` ends. Unlike a view, a bucket hides what was deleted."""
+    if target.kind != "latest" or not source.as_of or source.view:
+        return []
+    last = max(segments_of(archive, timeline_history(archive, archive.timeline)), default="")
+    at = source.read(ArchiveTime, archive=archive.path, segment=last) if last else None
+    end = f"at {times.local(at)}" if at else f"with segment {last or 'none'}"
+    return [
+        f"the WAL that the bucket had as of {source.as_of} ends {end}; if the cluster wrote until"
+        f" later, that WAL was deleted by then, and an earlier {option('as_of')} has it"
+    ]
 
 
 def ignored(archive: Archive) -> list[str]:

@@ -34,8 +34,8 @@ SIGNALS = (signal.SIGHUP, signal.SIGTERM)
 
 
 @contextmanager
-def at_end_of_archive(copy: Copy) -> Iterator[tuple[Backup, str]]:
-    """Run the newest backup. Yield it, and the last segment that it must have, without timeline."""
+def at_end_of_archive(copy: Copy) -> Iterator[Backup]:
+    """Run the newest backup with all archived WAL."""
     if not copy.lock():
         print(f"waiting until the copy in {copy.work} is closed")
         copy.lock(wait=True)
@@ -48,7 +48,8 @@ def at_end_of_archive(copy: Copy) -> Iterator[tuple[Backup, str]]:
         copy.restore(backup.label, f"recovery_target_timeline = {timeline}" if timeline else "")
         if not copy.recover():
             raise Failure(f"could not recover {backup.label} to the end of the archive")
-        yield backup, newest[8:]
+        checks.require_all_wal(copy, backup.label, newest[8:])
+        yield backup
     finally:
         _ignore_signals()
         copy.stop()
@@ -79,17 +80,24 @@ def _begin(copy: Copy) -> Repository:
 
 def _leads_to(copy: Copy, label: str, target: str) -> bool:
     copy.stop()
-    tools.run("rm", "-rf", copy.data, copy.work / "tablespaces")
+    tools.run("rm", "-rf", copy.data, copy.work / "tablespaces", copy.work / "fetching")
     with suppress(tools.ProgramFailure):
         # The user sees the output: PostgreSQL reports only errors that end it.
         copy.restore(label, f"{target}\nlog_min_messages = fatal")
-        return copy.recover()
+        if copy.recover():
+            return True
+        if not (copy.work / "fetching").exists():
+            return False
+    if "recovery_target_name" in target:
+        raise Failure(
+            f"{label} or its WAL could not be restored, and an older backup could lead to an"
+            " earlier restore point of this name; use a time as the target"
+        )
     return False
 
 
 def _test(copy: Copy, result: Path) -> None:
-    with at_end_of_archive(copy) as (backup, newest):
-        checks.require_all_wal(copy, backup.label, newest)
+    with at_end_of_archive(copy) as backup:
         checks.require_no_damage(copy, backup.label)
         checks.require_answer(copy)
         # If nothing was committed after the backup, it was recovered to the backup's end.
@@ -128,7 +136,7 @@ def main() -> None:
             case "run", [result]:
                 _test(copy, Path(result))
             case "with", [program]:
-                with at_end_of_archive(copy) as (backup, _):
+                with at_end_of_archive(copy) as backup:
                     tools.run(program, backup.label)
             case "dump", [file, database, schema, tables, *recovery]:
                 with at_target(copy, *recovery):

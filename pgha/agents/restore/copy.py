@@ -26,7 +26,7 @@ END_PREPARED = r"""SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_x
 WHERE database = current_database() \gexec
 """
 PARTS = (
-    "data", "data.new", "archive", "tablespaces", "*.conf", ".s.PGSQL.*", "dumps/*.new", "fetched",
+    "data", "data.new", "archive", "tablespaces", "*.conf", ".s.PGSQL.*", "dumps/*.new", "fetch*",
 )  # fmt: skip
 
 

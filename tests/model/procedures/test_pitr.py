@@ -339,3 +339,20 @@ def test_two_timelines_that_only_times_would_decide_between_are_both_shown() -> 
 def test_other_evidence_decides(archive: Archive, backups: list[Backup], timeline: int) -> None:
     require_certain(archive, backups)
     assert archive.timeline == timeline
+
+
+def test_no_older_backup_is_tried_for_a_restore_point_that_may_be_out_of_reach() -> None:
+    """It would lead to an earlier point of the same name."""
+    point, path = parse_target("name:release"), RecoveryPath((NEW, MIDDLE, OLD), 4)
+    assert find_path(point, ALL, ARCHIVE, NOW) == path
+    with_gap = Archive(ARCHIVE.segments - segments(4, 17, 17), HISTORIES)
+    assert find_path(point, ALL, with_gap, NOW).backups == (NEW,)
+    readable: dict[str, list[str]] = {NEW.label: [], OLD.label: []}
+    assert skip_tablespaces(path, readable, is_named=True).backups == (NEW,)
+
+
+def test_latest_is_refused_if_the_wal_ends_before_the_last_timeline_begins() -> None:
+    histories = {2: HISTORIES[2]}
+    assert find_path(Target("latest"), [OLD], Archive(frozenset(segments(1, 1, 4)), histories), NOW)
+    with pytest.raises(ClusterError, match="lacks WAL segment 000000010000000000000004"):
+        find_path(Target("latest"), [OLD], Archive(frozenset(segments(1, 1, 3)), histories), NOW)

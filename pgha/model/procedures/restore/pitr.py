@@ -7,7 +7,7 @@ show whether a transaction or a restore point is in the archived WAL.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
-from itertools import pairwise
+from itertools import pairwise, takewhile
 
 from pgha.agents.common import wal
 from pgha.agents.common.wal import LSN, SEGMENT_BYTES, format_lsn, parse_lsn
@@ -210,6 +210,10 @@ def find_path(
         )
     if target.kind in ("latest", "lsn", "before"):
         _refuse_wal_gap(target, earlier[0], archive, history)
+    if target.kind == "name":
+        # The point may be behind a gap. An older backup would lead to an earlier one of that name.
+        gaps = (n for n, each in enumerate(earlier, 1) if _ends_early(each, archive, history))
+        earlier = earlier[: next(gaps, None)]
     # A transaction or restore point may be older than the newest backup: only its WAL shows that.
     return RecoveryPath(earlier if target.kind in ("xid", "name") else earlier[:1], timeline)
 
@@ -261,31 +265,39 @@ def _refuse_wal_gap(
 ) -> None:
     """Refuse a target behind a missing WAL segment: recovery would end there without an error."""
     name, gap = first_missing_segment(archive, history, backup.start_lsn)
-    timeline = f"{history[-1].timeline:08X}"
     if target.kind != "latest" and target.lsn >= gap:
         hint = f"Use an LSN before {format_lsn(gap)}. WAL of the last minute may still arrive."
-    elif target.kind == "latest" and any(
-        segment.startswith(timeline) and wal.segment_number(segment) * SEGMENT_BYTES > gap
-        for segment in archive.segments
-    ):
+    elif target.kind == "latest" and _ends_early(backup, archive, history):
         hint = f"To restore only the WAL before the gap, use an LSN before {format_lsn(gap)}."
     else:
         return
     raise ClusterError(f"cannot recover to {target}: the archive lacks WAL segment {name}", hint)
 
 
+def _ends_early(backup: Backup, archive: Archive, history: Sequence[HistoryEntry]) -> bool:
+    """Return whether the last timeline begins, or has WAL, behind a segment that is missing."""
+    _, gap = first_missing_segment(archive, history, backup.start_lsn)
+    own = (name for name in archive.segments if int(name[:8], 16) == history[-1].timeline)
+    last = max(map(wal.segment_number, own), default=history[-1].begin // SEGMENT_BYTES)
+    return last > gap // SEGMENT_BYTES
+
+
 def _format_time(seconds: float) -> str:
     return f"{datetime.fromtimestamp(seconds, UTC):%Y-%m-%d %H:%M:%S} UTC"
 
 
-def skip_tablespaces(path: RecoveryPath, tablespaces: Mapping[str, Sequence[str]]) -> RecoveryPath:
+def skip_tablespaces(
+    path: RecoveryPath, tablespaces: Mapping[str, Sequence[str]], is_named: bool = False
+) -> RecoveryPath:
     """Return the path without backups that contain tablespaces.
 
     pgBackRest restores a tablespace to its original directory, where it would overwrite live data.
 
     + tablespaces: by backup label. A backup without an entry could not be read, and is left out
+    + is_named: the target is a restore point, so older backups could lead to another one
     """
-    backups = tuple(backup for backup in path.backups if tablespaces.get(backup.label) == [])
+    select = takewhile if is_named else filter
+    backups = tuple(select(lambda backup: tablespaces.get(backup.label) == [], path.backups))
     if not backups:
         label = path.backups[0].label
         raise ClusterError(
