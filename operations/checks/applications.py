@@ -116,8 +116,9 @@ def pages(_: Cluster, reports: Reports) -> CheckResult | None:
 def errors(_: Cluster, reports: Reports) -> CheckResult | None:
     """PostgreSQL has logged no lack of memory, locks or space, and no unreadable data.
 
-    It reads the journal of the last 10 minutes, and appears only with a finding. Deadlocks,
-    timeouts, and refused logins and privileges are only listed.
+    It reads the journal of the last 10 minutes, or says that it has stopped after 5000 lines. It
+    appears only with a finding. Deadlocks, timeouts, and refused logins and privileges are only
+    listed.
     Do: Follow the hint. `pgha logs` has the statements.
     """
     return _result("errors", reports)

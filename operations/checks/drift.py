@@ -95,14 +95,16 @@ def _print(cluster: Cluster) -> None:
     hosts = {m.name: _differences[m.name] for m in inventory if _differences.get(m.name)}
     if hosts:
         run.exit_with(DRIFT_STATUS)
+    left_out = [each.name for each in cluster.hosts if each.name not in _differences]
     if cluster.verify.format == "json":
         access = [each._asdict() for each in _excess]
         document = {"cluster": cluster.general.name, "drift": hosts, "access": access}
-        run.report(json.dumps(document, indent=2))
+        run.report(json.dumps(document | {"not_compared": left_out}, indent=2))
         return
     width = max(map(len, hosts), default=0)
     lines = [
         f"  {name:<{width}}  {line}" for name, differing in hosts.items() for line in differing
     ]
     title = "differs from its settings" if hosts else "matches its settings"
+    title += f" (not compared: {listed(left_out)})" if left_out else ""
     run.report("\n".join(["", f"Cluster {cluster.general.name} {title}", *lines]))

@@ -21,6 +21,7 @@ from pgha.agents.common import wal
 from pgha.facts.catalog import CatalogRows, ControlFile, KeyedTables
 from pgha.facts.each_database import EachDatabase
 from pgha.facts.patroni import PatroniStatus
+from pgha.facts.restorable import ArchiveTime
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.procedures import times
@@ -54,6 +55,7 @@ PYTHONPATH=agent.zip $python -m agents.accidents
 """
 # The lines of the output that are not accidents. All lines together fit on one screen.
 OTHER_LINES = 17
+BEGIN = " (the start of the archived WAL)"
 
 
 @dataclass(frozen=True)
@@ -79,13 +81,14 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
     if not catalog:
         notes.append("no member answers, so some tables have only the number of their file")
     backups, archive = read_repository(source, Target("latest"))
-    if not archive.segments:
+    history = pitr.timeline_history(archive, archive.timeline)
+    if not (segments := pitr.segments_of(archive, history)):
         raise ClusterError("the repository has no WAL", "Run `pgha check` to see why.")
     if catalog and archive.chosen not in (0, archive.in_use or archive.newest_timeline):
         catalog = []
         notes.append("on this timeline, some tables have only the number of their file")
     notes += passphrases.not_searched(source, backups, question.since)
-    history = pitr.timeline_history(archive, archive.timeline)
+    period = _period(source, archive, segments, question)
     request = Request(
         pgbackrest=[
             "env", *source.variables, "nice", "pgbackrest", f"--config={RESTORE_TEST_CONFIG}",
@@ -94,7 +97,7 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
         archive=f"archive/{cluster.stanza}/{backups['version']}-{backups['database']}",
         pg_waldump=f"{node.platform.postgresql_bin}/pg_waldump",
         pg_control=_control_file(backups["system"]),
-        version=backups["version"], segments=pitr.segments_of(archive, history),
+        version=backups["version"], segments=segments,
         since=question.since, until=question.until, catalog=catalog,
     )  # fmt: skip
     result = _search(node, request)
@@ -107,9 +110,31 @@ def show(cluster: Cluster, source: BackupSource, question: Question, is_json: bo
         tell(f"Warning: {note}.")
     if is_json:
         listed = [accidents.document(each, history) for each in _select(result, question)]
-        click.echo(json.dumps({"accidents": listed, "warnings": notes}, indent=2))
+        click.echo(json.dumps({"accidents": listed, "period": period, "warnings": notes}, indent=2))
     else:
-        _print(_select(result, question), history, question)
+        _print(_select(result, question), history, question, period)
+
+
+def _period(
+    source: BackupSource, archive: pitr.Archive, segments: Sequence[str], asked: Question
+) -> str:
+    """Return the part of the requested period that the archive covers, in words."""
+
+    def archived(segment: str) -> int | None:
+        return source.read(ArchiveTime, archive=archive.path, segment=segment)
+
+    period, until = f"since {times.local(asked.since)}", ""
+    if (begin := archived(segments[0])) is None:
+        period = f"since segment {segments[0]}{BEGIN}"
+    elif begin > asked.since:
+        period = f"since {times.local(begin)}{BEGIN}"
+    if asked.until < time.time():
+        until = f" and until {times.local(asked.until)}"
+    # The WAL of the running cluster has just been archived. Any other has ended earlier.
+    is_over = source.as_of or source.is_former or source.timeline
+    if is_over and (end := archived(segments[-1])) and end < asked.until:
+        until = f" and until {times.local(end)} (the end of the archived WAL)"
+    return period + until
 
 
 def _select(result: dict[str, Any], question: Question) -> list[Accident]:
@@ -159,13 +184,13 @@ def _search(node: Node, request: Request) -> dict[str, Any]:
     return message
 
 
-def _print(listed: list[Accident], history: Sequence[pitr.HistoryEntry], asked: Question) -> None:
-    period = f"since {times.local(asked.since)}"
-    if asked.until < time.time():
-        period += f" and until {times.local(asked.until)}"
+def _print(
+    listed: list[Accident], history: Sequence[pitr.HistoryEntry], asked: Question, period: str
+) -> None:
     if not listed:
+        hint = "" if BEGIN in period else " To look further back, add an option such as --since 7d."
         click.echo(
-            f"\nNo accident {period}. To look further back, add an option such as --since 7d.\n"
+            f"\nNo accident {period}.{hint}\n"
             f"A DELETE or UPDATE counts from {MIN_ROWS} rows and {MIN_SHARE:.0%} of its table."
         )
         return

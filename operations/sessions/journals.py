@@ -50,12 +50,14 @@ class _State:
 
     + clock: how far it is ahead of this machine's, and the possible error of that
     + logged, recorded: the promotions in its journal, and in Patroni's history
+    + begin: the time of the oldest entry in a member's journal
     """
 
     clock: tuple[float, float]
     member: dict[str, Any] = field(default_factory=dict)
     logged: list[Promotion] = field(default_factory=list)
     recorded: list[Promotion] = field(default_factory=list)
+    begin: float = 0
 
 
 class Journals:
@@ -64,6 +66,7 @@ class Journals:
     + ahead: by how many seconds the clock of a host differs from most others, if it does
     + now: by those other clocks
     + members: what each Patroni that answers reports about itself
+    + begins: by member, the time of the oldest entry in its journal
     + promotions: all that are known, in order
     + errors: by host, why its shell has ended
     """
@@ -91,6 +94,7 @@ class Journals:
             if abs(ahead - usual) > own_doubt + doubt + 0.2
         }
         self.members = {name: state.member for name, state in states.items() if state.member}
+        self.begins = {name: state.begin for name, state in states.items() if state.begin}
         self.promotions = promotions.merge(
             [self._corrected(each) for state in states.values() for each in state.logged],
             {self._corrected(each) for state in states.values() for each in state.recorded},
@@ -139,6 +143,8 @@ class Journals:
         state = _State((clock - sent - error, error))
         if name not in self.cluster.rest_urls:
             return state
+        with suppress(ValueError):  # an empty journal
+            state.begin = float(self._run(name, f"{JOURNAL} | head -n 1")[0].partition(" ")[0])
         # Both requests run at once, and print in turn.
         curl = f"{PATRONI_CURL} --max-time 2 {self.cluster.rest_urls[name]}"
         script = f'{curl}/patroni | {{ a=$({curl}/history); cat; printf "\\n%s\\n" "$a"; }}'

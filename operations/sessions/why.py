@@ -36,15 +36,18 @@ def explain(cluster: Cluster, time: float | None) -> None:
             promotions.append(Promotion(journals.now, ""))
         if not promotions:
             click.echo("The journals and Patroni's history show no change of the primary.")
+            for note in (*_gaps(journals, [], _unread(journals)), *_late_journals(journals, 0)):
+                click.echo(note)
             return
         chosen = promotions[-1] if time is None else min(promotions, key=lambda p: abs(p.at - time))
         before = max((p for p in promotions if p < chosen), default=Promotion(0, ""))
         end = min((p.at for p in promotions if p > chosen), default=inf)
         events = journals.around(chosen.at, before.at)
-    unread = [host.name for host in cluster.hosts if host.name not in journals.shells]
+    unread = _unread(journals)
     own = [event for event in events if before.at < event.at < end]
     incident = Incident(own, chosen.at, chosen.host, cluster.patroni.loop_wait + 3, before.host)
     notes = [*_gaps(journals, events, unread), *_others(promotions, chosen)]
+    notes += _late_journals(journals, min(chosen.at, time or inf))
     report = Report(cluster, incident, members, unread, notes)
     if time is not None and abs(chosen.at - time) > NEAR_SECONDS:
         click.echo(f"No change is known around {local(time):%F %R %Z}. This is the nearest one.\n")
@@ -65,6 +68,16 @@ def save(name: str, text: str) -> Path:
     path = next(path for path in paths if not path.exists() or path.read_bytes() == text.encode())
     path.write_bytes(text.encode())
     return path
+
+
+def _unread(journals: Journals) -> list[str]:
+    return [host.name for host in journals.cluster.hosts if host.name not in journals.shells]
+
+
+def _late_journals(journals: Journals, since: float) -> Iterator[str]:
+    for name, begin in sorted(journals.begins.items()):
+        if begin > since:
+            yield f"The journal of {name} begins at {local(begin):%F %T %Z}."
 
 
 def _gaps(journals: Journals, events: Sequence[Event], unread: Sequence[str]) -> Iterator[str]:

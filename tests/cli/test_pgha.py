@@ -217,6 +217,7 @@ def test_the_live_page_of_a_cluster_without_monitoring(home: Home) -> None:
 
 
 def test_drift_as_json(home: Home) -> None:
-    done = home.pgha("drift", "--json", "-c", FAKE)
+    done = home.pgha("drift", "--json", "-c", FAKE, "--exclude", "@fake/node3")
     assert done.returncode == 3, done.stderr
+    assert json.loads(done.stdout)["not_compared"] == ["@fake/node3"]
     assert json.loads(done.stdout)["drift"]

@@ -65,6 +65,12 @@ def test_the_list_is_narrowed_by_table_and_time(planted: list[str]) -> None:
     assert listed("--since", older["time"], "--until", newer["time"]) == [newer, older]
 
 
+def test_a_search_names_where_its_wal_begins(planted: list[str]) -> None:
+    output = pgha("accidents", "no_such_table", "--since", "300d")
+    assert "No accident since 2" in output
+    assert "(the start of the archived WAL)." in output
+
+
 def test_a_dropped_table_is_back_after_two_commands(planted: list[str]) -> None:
     (command,) = (line for line in pgha("accidents", "sales").splitlines() if "--put-back" in line)
     pgha(*shlex.split(command)[1:])

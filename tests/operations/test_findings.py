@@ -93,6 +93,14 @@ def test_logged_errors_are_counted_without_their_data() -> None:
     ]
 
 
+def test_a_log_that_is_cut_off_does_not_stand_for_ten_minutes() -> None:
+    log = "ERROR:  out of shared memory\n" + "LOG:  still waiting\n" * (journal.LINES - 1)
+    assert [each.problem for each in journal.errors(log)] == [
+        "only the last 5000 lines of the log were searched, not all 10 minutes",
+        "out of shared memory (1 in the last 5000 lines)",
+    ]
+
+
 def test_sessions_are_named_without_a_connection() -> None:
     titles = [f" {pid} postgres: pgha: boss shop 192.0.2.1(4{pid}) idle" for pid in (7, 8)]
     found = survey.used_up([*titles, "9 postgres: pgha: walsender replicator 192.0.2.2(5) x"])

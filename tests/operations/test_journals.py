@@ -10,6 +10,7 @@ from gevent.subprocess import PIPE, Popen
 
 from pgha.model.diagnosis.why.events import Kind
 from pgha.operations import sessions
+from pgha.operations.sessions import why
 from pgha.operations.sessions.journals import Journals
 from tests.support.clusters import cluster_with
 
@@ -18,6 +19,7 @@ PROGRAMS = {
     "date": '/bin/date -d "$AHEAD seconds" "$@"',
     "journalctl": """case "$*" in
         *promoting) [ $AHEAD = 0 ] || echo "$((1000 + AHEAD)).0 patroni[1]: server promoting" ;;
+        *--no-hostname) echo "86400.0 kernel: first"; echo "90000.0 kernel: second" ;;
         *--until*) echo "$((999 + AHEAD)).0 patroni[1]: INFO: Leader key released"
             printf '\\377 no UTF-8, and no end of the line'; exit 124 ;;
     esac""",
@@ -51,3 +53,12 @@ def test_the_times_of_a_host_with_another_clock_are_corrected(journals: Journals
 def test_a_host_that_is_down_and_a_read_that_times_out_are_known(journals: Journals) -> None:
     cut = {event.host for event in journals.around(1000, 0) if event.kind is Kind.CUT_OFF}
     assert cut == {*journals.shells} == {"node1", "node2", "haproxy", "pgbackrest"}
+
+
+def test_no_change_is_reported_with_what_was_not_read(journals, monkeypatch, capsys) -> None:
+    journals.promotions, journals.members = [], {"node1": {"role": "primary", "state": "running"}}
+    monkeypatch.setattr(why, "Journals", lambda _: journals)
+    why.explain(journals.cluster, None)
+    output = capsys.readouterr().out
+    assert "The journal of node3 could not be read." in output
+    assert "The journal of node1 begins at 1970-01-0" in output

@@ -74,9 +74,13 @@ def _messages(log: str) -> Iterator[str]:
 
 
 def errors(log: str) -> Iterator[Finding]:
-    messages = [*_messages(log)]
+    messages, period = [*_messages(log)], f"{SECONDS // 60} minutes"
+    if log.count("\n") >= LINES:
+        problem = f"only the last {LINES} lines of the log were searched, not all {period}"
+        yield Finding("errors", "long_log", "ok", "", problem, "")
+        period = f"{LINES} lines"
     for kind, level, pattern, advice in ERRORS:
         matches = [match[0] for match in map(re.compile(pattern).match, messages) if match]
         for text in dict.fromkeys(matches):
-            problem = f"{text} ({matches.count(text)} in the last {SECONDS // 60} minutes)"
+            problem = f"{text} ({matches.count(text)} in the last {period})"
             yield Finding("errors", kind, level, "", problem, advice)
