@@ -39,7 +39,8 @@ def exempt_roles(node: Node) -> Commands:
 def _can_undo_adoption(node: Node) -> bool:
     """Look on all members, since one that was added after the adoption has none of its files."""
     names = (each.name for each in node.cluster.postgres_members if each.name in run.active_hosts())
-    return any(read_if_up(MatchingPaths, name, patterns=[adopt.DIRECTORY]) for name in names)
+    paths = (read_if_up(MatchingPaths, name, patterns=[adopt.DIRECTORY]) for name in names)
+    return any(paths)
 
 
 def requests(node: Node) -> list[Request]:
