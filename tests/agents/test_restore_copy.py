@@ -493,7 +493,7 @@ def test_a_closed_connection_ends_pgbackrest_too(restore_test, action):
 def test_a_failure_ends_the_output_while_the_connection_is_open(restore_test, action):
     restore_test.touch("refuse")
     with kept(restore_test, action) as process:
-        assert "no backup leads to the target" in process.stdout.read()
+        assert "or its WAL could not be restored" in process.stdout.read()
 
 
 @pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGTERM])
