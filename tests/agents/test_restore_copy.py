@@ -59,6 +59,7 @@ case "$*" in
 esac
 """
 # Like PostgreSQL, recovers the segments in order until restore_command fails.
+MISSED = "FATAL: recovery ended before configured recovery target was reached"
 PG_CTL = r"""#!/bin/sh
 case "$1" in
     start)
@@ -378,7 +379,9 @@ def test_an_older_backup_is_tried_if_the_newest_does_not_lead_to_the_target(
     restore_test: RestoreTest,
 ) -> None:
     (restore_test.folder / "pg_ctl").write_text(
-        PG_CTL.replace("start)", f"start) grep -q {LABEL} restored && exit 1")
+        PG_CTL.replace(
+            "start)", f"start) grep -q {LABEL} restored && echo {MISSED} >work/log && exit 1"
+        )
     )
     assert dump(restore_test, "items", LABEL, "20250101-010000F").returncode == 0
     assert "--set=20250101-010000F" in (restore_test.folder / "restored").read_text()
@@ -524,11 +527,13 @@ def test_a_silent_connection_loses_its_lent_copy(restore_test):
         pass
 
 
-@pytest.mark.parametrize("fault", ["refuse", "unreachable", ""])
+@pytest.mark.parametrize("fault", ["refuse", "unreachable", "crash", ""])
 def test_only_a_restore_point_that_is_not_in_the_wal_is_searched_in_an_older_backup(
     restore_test: RestoreTest, fault: str
 ) -> None:
-    (restore_test.folder / "pg_ctl").write_text(PG_CTL.replace("[ -e slow ]", "exit 1; :"))
+    error = "invalid page" if fault else MISSED
+    failing = PG_CTL.replace("[ -e slow ]", f"echo {error} >work/log; exit 1; :")
+    (restore_test.folder / "pg_ctl").write_text(failing)
     (restore_test.folder / (fault or "nothing")).touch()
     done = restore_test.call(
         "dump", "x", "app", "", "", "recovery_target_name = 'a'", "1", LABEL, "20250101-010000F"

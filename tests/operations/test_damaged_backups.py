@@ -122,3 +122,10 @@ def test_present_damage_says_nothing_about_other_files(source) -> None:
 def test_latest_says_where_the_wal_of_a_bucket_ended_at_an_earlier_time() -> None:
     assert f"ends at {times.local(250)}" in chosen("latest", {}, as_of="then")[1]
     assert chosen("latest", {}, as_of="then", view="/view") == (NEW, "")
+
+
+def test_the_search_for_a_restore_point_names_the_backup_that_a_gap_limits_it_to(monkeypatch):
+    assert chosen("name:release", {}) == (NEW, "")
+    with_gap = Archive(frozenset(segment_name(1, number) for number in (1, 2, 4)), {})
+    monkeypatch.setitem(globals(), "ARCHIVE", with_gap)
+    assert f"begins with backup {NEW}" in chosen("name:release", {})[1]

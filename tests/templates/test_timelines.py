@@ -109,7 +109,7 @@ def test_a_history_is_not_copied_while_its_fork_waits_to_be_replayed(run, tmp_pa
             replica.sql("SELECT pg_wal_replay_pause()")
             fork, end = write(), write()
             assert not is_copied(fork)
-            assert is_copied("FF/0"), "none of its WAL is beyond this fork"
+            assert not is_copied("FF/0"), "its new history would run backwards"
             replica.sql("SELECT pg_wal_replay_resume()")
             assert within(lambda: has("replay", end), 30)
             assert is_copied(fork)

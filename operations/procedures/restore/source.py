@@ -295,12 +295,18 @@ def choose_path(
     """
     every, now = backups["backups"], backups["now"]
     path = find_path(target, every, archive, now)
+    notes = _end_of_bucket(source, target, archive)
+    if target.kind == "name" and any(b.stop_time < path.backups[-1].stop_time for b in every):
+        notes.append(
+            f"the search for this point begins with backup {path.backups[-1].label}, since later"
+            " WAL is missing; for an earlier point, use a time or an LSN"
+        )
     # The inspection reads only this cluster's present files.
     if source.config or source.as_of or source.is_former:
-        return path, _end_of_bucket(source, target, archive)
+        return path, notes
     labels = (backup.label for backup in every)
     damage = inspection.known(run.cluster(), source.number, source.host, INSPECTION_SECONDS, labels)
-    intact, notes = [backup for backup in every if backup.label not in damage], list[str]()
+    intact = [backup for backup in every if backup.label not in damage]
     # From an older backup, recovery would stop at an earlier restore point of the same name.
     if (label := path.backups[0].label) in damage and target.kind != "name":
         with suppress(ClusterError):

@@ -17,6 +17,7 @@ PGBACKREST_CONFIG_INCLUDE_PATH selects a passphrase, and PGHA_LATER has the opti
 """
 
 import os
+import re
 import signal
 import sys
 from collections.abc import Iterator
@@ -24,6 +25,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from . import checks, dump, lending, tools
+from .cluster import MISSED
 from .copy import Copy
 from .repository import Backup, Repository, older_timeline
 from .tools import Failure
@@ -80,13 +82,17 @@ def _begin(copy: Copy) -> Repository:
 
 def _leads_to(copy: Copy, label: str, target: str) -> bool:
     copy.stop()
-    tools.run("rm", "-rf", copy.data, copy.work / "tablespaces", copy.work / "fetching")
+    tools.run("rm", "-rf", copy.data, copy.work / "tablespaces")
+    log = copy.work / "log"
+    log.write_text("")
     with suppress(tools.ProgramFailure):
         # The user sees the output: PostgreSQL reports only errors that end it.
         copy.restore(label, f"{target}\nlog_min_messages = fatal")
-        if copy.recover():
+        if copy.recover("-l", log):
             return True
-        if not (copy.work / "fetching").exists():
+        errors = log.read_text(errors="replace")
+        print(errors, end="", flush=True)
+        if re.search(MISSED, errors):
             return False
     if "recovery_target_name" in target:
         raise Failure(

@@ -26,7 +26,8 @@ END_PREPARED = r"""SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_x
 WHERE database = current_database() \gexec
 """
 PARTS = (
-    "data", "data.new", "archive", "tablespaces", "*.conf", ".s.PGSQL.*", "dumps/*.new", "fetch*",
+    "data", "data.new", "archive", "tablespaces", "*.conf", ".s.PGSQL.*", "dumps/*.new", "fetched",
+    "log",
 )  # fmt: skip
 
 
@@ -134,13 +135,14 @@ class Copy:
             "shared_preload_libraries": self.libraries,
             "fsync": "off",
             "jit": "off",
+            "lc_messages": "C",  # `actions` reads why a recovery has ended
         }
         lines = [f"{name} = '{value}'" for name, value in parameters.items()]
         tools.write_lines(self.work / "postgresql.conf", [*lines, target])
 
-    def recover(self) -> bool:
-        """Start PostgreSQL, and return whether it has reached the target."""
-        options = ("-D", self.data, "-o", f"-c config_file={self.work}/postgresql.conf")
+    def recover(self, *more: tools.Word) -> bool:
+        """Run `pg_ctl start` with more options, and return whether the target was reached."""
+        options = ("-D", self.data, "-o", f"-c config_file={self.work}/postgresql.conf", *more)
         # A server that is left over must not hold the lock.
         if not tools.succeeds(
             "pg_ctl", "start", "-s", "-w", "-t", "3600", *options, close_fds=True

@@ -41,12 +41,10 @@ def for_copy(pgbackrest: list[str], name: str, path: str, work: str) -> bool:
         return False  # archived later, or missing. `checks` notices a missing one
     with open(f"{work}/fetched", "a") as fetched:
         fetched.write("\n")
-    open(f"{work}/fetching", "w").close()  # it stays after a failure
     if not _get(pgbackrest, name, path):
         raise _failure(name, "exit status 1")
     if f"{name}-{_sha1(path)}\n".encode() not in listed:
         raise _failure(name, "wrong checksum")
-    os.unlink(f"{work}/fetching")
     return True
 
 
