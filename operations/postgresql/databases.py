@@ -45,13 +45,14 @@ changed_slots = per_run(dict[str, bool])
 
 
 @operation("Update roles, databases and privileges")
-def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
+def apply(node: Node, secrets: Secrets, drop: bool = True, sets_logins: bool = True) -> Commands:
     """Create and change roles, databases and privileges.
 
     Call this on every database host. Only the primary changes anything.
 
     + drop: drop what is `absent`, and create replication slots. A restore does neither: it may have
       brought something back on purpose.
+    + sets_logins: set passwords, and let locked roles log in. A restore keeps both as they were.
     """
     wanted, applied = _wanted(node), _applied(node)
     if not drop:
@@ -67,7 +68,10 @@ def apply(node: Node, secrets: Secrets, drop: bool = True) -> Commands:
     applied = _with_deleted(applied, state)
     if pyinfra_state.is_executing:  # otherwise, their packages are not installed yet
         installed_extensions.require_packages(wanted, state)
-    passwords = {name: secrets.role(name) for name in node.cluster.password_roles}
+    passwords = {name: secrets.role(name) for name in node.cluster.password_roles if sets_logins}
+    if not sets_logins:
+        for name in wanted.roles.keys() & state["roles"].keys():
+            state["roles"][name]["login"] |= wanted.roles[name].login  # so it needs no change
     changes = databases.changes(wanted, applied, state, passwords)
     if not drop:
         # No backup contains slots. New ones would skip changes, so the next deploy reports them.

@@ -11,6 +11,10 @@ from typing_extensions import override
 from pgha.agents.restore.intruder import REVIEW
 from pgha.facts import Fact
 from pgha.facts.as_owner import AS_OWNER
+from pgha.model.postgres import session
+from pgha.model.procedures.restore.roles import CIPHER, SAVE
+
+READ_KEY = "cd / && IFS= read -r PGHA_KEY && export PGHA_KEY &&"
 
 CONTROL_DATA = {
     "system": "Database system identifier",
@@ -151,13 +155,42 @@ class Finding(NamedTuple):
 
 
 class ReviewList(Fact[list[Finding] | None]):
-    """Return what pgha/agents/restore/intruder.py has found in a clone."""
+    """Return what pgha/agents/restore/intruder.py has found in a clone, or a list like that."""
 
     @override
-    def command(self, work_dir: str) -> StringCommand:
-        file = shlex.quote(f"{work_dir}/{REVIEW}")
+    def command(self, work_dir: str, file_name: str = REVIEW) -> StringCommand:
+        file = shlex.quote(f"{work_dir}/{file_name}")
         return StringCommand(f"{AS_OWNER}as_owner cat {file} && echo end || echo unknown")
 
     @override
     def process(self, output: list[str]) -> list[Finding] | None:
         return [Finding(*json.loads(line)) for line in output[:-1]] if output[-1] == "end" else None
+
+
+class Saved(NamedTuple):
+    """The encrypted roles of a member. The greatest of several is the most current."""
+
+    is_primary: bool
+    replayed: int
+    text: str
+
+
+class SavedRoles(Fact[Saved | None]):
+    """Return None if PostgreSQL does not answer in time. The key is a line on stdin."""
+
+    @override
+    def command(self, psql: str, port: int) -> StringCommand:
+        sql = f"timeout 30 {session.psql(psql, port)} -c"
+        position = "SELECT NOT pg_is_in_recovery(), coalesce(pg_last_wal_replay_lsn() - '0/0', 0)"
+        # Names can have any encoding. A role whose name is not UTF-8 counts as dropped.
+        return StringCommand(
+            f"{READ_KEY} {sql} {shlex.quote(position)} && rows=$({sql} {shlex.quote(SAVE)}) &&",
+            f'printf %s "$rows" | iconv -cf UTF-8 -t UTF-8 | {CIPHER} && echo end || true',
+        )  # fmt: skip
+
+    @override
+    def process(self, output: list[str]) -> Saved | None:
+        if output[-1] != "end":
+            return None
+        is_primary, replayed = output[0].split("|")
+        return Saved(is_primary == "t", int(replayed), "\n".join([*output[1:-1], ""]))

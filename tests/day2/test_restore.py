@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from pgha.facts.restore import DataDir, RestoreState
+from pgha.facts.restore import DataDir, Finding, RestoreState
 from pgha.model.errors import ClusterError
 from pgha.operations.procedures.restore import finish, undo
 from pgha.operations.procedures.restore.plan import RestorePlan, read_plan, unfinished_plan
@@ -166,7 +166,8 @@ def test_the_report_of_a_finished_restore(capsys: pytest.CaptureFixture[str]) ->
     progress = {"RestoreProgress": {"has": {"data": "in production", "aside": "shut down"}}}
     case = {
         "host": "node2",
-        "facts": {"RecoveryLog": log, "PatroniStatus": {"node2": "leader"}, **progress},
+        "facts": {"RecoveryLog": log, "PatroniStatus": {"node2": "leader"}, **progress}
+        | {"ReviewList": [Finding("bob", "LOGIN", True), Finding("eve", "CREATEDB", False)]},
         "peers": {"node1": progress, "node3": progress},
     }
     harness.run(finish.finish, case)
@@ -181,6 +182,9 @@ def test_the_report_of_a_finished_restore(capsys: pytest.CaptureFixture[str]) ->
         "  timeline     1, before: 3",
         "  disabled     job 1 in app; docs/clone.md says why",
         "  incomplete   subscriptions orders in app, see docs/restore.md",
+        "  locked       role bob: LOGIN",
+        "  returned     role eve: CREATEDB",
+        "  to unlock    ALTER ROLE … LOGIN PASSWORD …, see docs/restore.md",
         "  old data     /data/pgdata.before-20260301T130000Z on node1, node2, node3, until you"
         " remove it",
         "  to undo      day2/restore_undo.py --data target=20260301T130000Z",

@@ -1,7 +1,9 @@
 """A restore returns exactly the rows that were committed at its target, and it can be undone."""
 
 from collections.abc import Iterator
+from functools import partial
 
+import psycopg
 import pytest
 
 from tests.chaos import archive
@@ -31,10 +33,12 @@ EXCHANGE = "Move the old data aside and start the restored database"
 KILLED_AT = (
     "Write the restore plan",
     "Restore a backup beside the data and recover it to the target",
+    "Save the current roles",
     "Stop the replicas",
     "Stop the primary",
     "Remove the old cluster state from etcd",
     "Promote the restored database",
+    "Give the restored roles their current logins and passwords",
     EXCHANGE,
     "Take a full backup",
     "Re-create the replicas",
@@ -202,6 +206,42 @@ def test_a_killed_restore_can_be_continued(old_data_removed: None) -> None:
     assert rows() == {1}
     assert bed.healthy()
     assert bed.deploy().changes == []
+
+
+@pytest.mark.long
+def test_a_restore_and_its_undo_open_no_door(old_data_removed: None) -> None:
+    def sql(statements: str) -> str:
+        return bed.sql(bed.primary(), statements)
+
+    def logs_in(role: str, password: str, port: int = bed.RW) -> bool:
+        try:
+            bed.connect(port, user=role, password=password, dbname="postgres").close()
+        except psycopg.OperationalError:
+            return False
+        return True
+
+    current = bed.secrets()["app"]
+    sql("CREATE ROLE bob LOGIN PASSWORD 'old' IN ROLE pg_monitor; ALTER ROLE app PASSWORD 'old'")
+    sql("CREATE ROLE eve LOGIN PASSWORD 'old'")
+    target, _ = current_target([], "name")
+    sql(f"DROP ROLE bob; ALTER ROLE eve PASSWORD 'new'; ALTER ROLE app PASSWORD '{current}'")
+    sql("CREATE ROLE carol LOGIN PASSWORD 'new'")
+    try:
+        line = bed.command(RESTORE, "-y", "--data", f"target={target}", *CONFIRM)
+        for operation in ("Promote the restored database", "Take a full backup"):
+            bed.kill_at(operation, line)
+        for port in (bed.RW, bed.POOLED):
+            bed.wait_until("a login", partial(logs_in, "app", current, port), deadlines.REJOIN)
+            assert logs_in("eve", "new", port)
+            assert not any(logs_in(role, "old", port) for role in ("app", "bob", "eve"))
+        run = restore(target)
+        assert run.code == 0, run.stderr[-6000:]
+        assert "role bob: LOGIN, member of pg_monitor" in run.stdout
+        sql("DROP ROLE eve")
+        assert undo(newest_old_data()).code == 0
+        assert (logs_in("carol", "new"), logs_in("eve", "new")) == (True, False)
+    finally:
+        sql("DROP ROLE IF EXISTS bob, carol, eve")
 
 
 def test_a_dry_run_of_a_restore_changes_nothing(cluster: None) -> None:

@@ -57,6 +57,8 @@ WITHOUT_CASES = {
     "procedures.leaving.remove.note_hosts",
     "procedures.quarantine.lock_out",
     "procedures.restore.review.require",  # tests/day2/test_clone.py
+    "procedures.restore.roles.carry_over",  # test_restored_roles.py
+    "procedures.restore.roles.save",
     "monitoring.export.export_configuration",
     "checks.read_in_advance",
     "record.save",

@@ -34,6 +34,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
+from io import StringIO
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import patch
@@ -139,7 +140,8 @@ def _target(match: re.Match[str]) -> str:
 
 def stdin(command: StringCommand) -> str:
     """Return what a command reads from stdin."""
-    return str(command.connector_arguments.get("_stdin", ""))
+    text = command.connector_arguments.get("_stdin", "")
+    return text.getvalue() if isinstance(text, StringIO) else str(text)
 
 
 class FakeHost:

@@ -32,7 +32,7 @@ from pgha.facts.foreign import ForeignSoftware
 from pgha.facts.gate import Gate
 from pgha.facts.host import DataDirectory, HostIdentity
 from pgha.facts.host_needs import Lack
-from pgha.facts.restore import Finding
+from pgha.facts.restore import Finding, Saved
 from pgha.facts.sites import Sites
 from pgha.model.cluster import Cluster
 from pgha.model.deploy import record
@@ -277,7 +277,12 @@ class Simulation:
             "free_mib": 1 if self.has(host, "space") else 9000, "directories": found,
         }  # fmt: skip
 
-    def ReviewList(self, _: str, **__: Any) -> list[Finding] | None:
+    def SavedRoles(self, host: str, **__: Any) -> Saved | None:
+        return None if host in self.stopped else Saved(host == self.primary, 0, "encrypted")
+
+    def ReviewList(self, _: str, file_name: str = "", **__: Any) -> list[Finding] | None:
+        if file_name:
+            return []
         return None if self.findings is None else [Finding(*each) for each in self.findings]
 
     def FilesAndUnits(self, host: str, units: list[str], **__: Any) -> ComponentState:

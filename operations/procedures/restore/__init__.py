@@ -11,7 +11,7 @@ from pgha.operations.monitoring import exporters
 from pgha.operations.patroni import dynamic_config
 from pgha.operations.pgbackrest import claim, missed, place
 from pgha.operations.postgresql import databases, deleted_roles
-from pgha.operations.procedures.restore import finish, members, recover, review, stanza, undo
+from pgha.operations.procedures.restore import finish, members, recover, review, roles, stanza, undo
 from pgha.operations.procedures.restore.plan import RestorePlan
 
 
@@ -68,6 +68,7 @@ def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     """Stop every member, then start the restored database as the primary."""
     run.barrier("stop the cluster")
     if run.is_member(node):
+        roles.save(node=node, secrets=secrets, plan=plan)
         members.stop(node=node, plan=plan, role="replicas")
         members.stop(node=node, plan=plan, role="primary")
     run.barrier("every member is stopped")
@@ -78,10 +79,11 @@ def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
         recover.promote(node=node, plan=plan)
         if plan.is_suspect and node.name == plan.host:
             review.require(node=node, plan=plan)
+        roles.carry_over(node=node, secrets=secrets, plan=plan)
         members.swap_data(node=node, plan=plan)
         finish.wait_for_primary(node=node, plan=plan)
     if node.name == plan.host:
-        # A restored database still has its old passwords, and the logins of deleted roles.
+        # A restored database may lack a system role, and have the memberships of deleted roles.
         postgresql.set_system_passwords(node=node, secrets=secrets, has_replicas=False)
         deleted_roles.revoke(node=node, is_restore=True)
         dynamic_config.reconcile(node=node)
@@ -98,7 +100,7 @@ def _recreate_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
     if run.is_member(node):
         members.rebuild_replicas(node=node, plan=plan)
         patroni.members.wait_healthy(node=node)
-        databases.apply(node=node, secrets=secrets, drop=False)
+        databases.apply(node=node, secrets=secrets, drop=False, sets_logins=False)
         pgbouncer.grant_auth_query(node=node)
         if node.cluster.monitors:
             exporters.create_role(node=node)

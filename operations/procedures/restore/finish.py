@@ -21,6 +21,7 @@ from pgha.operations.patroni import dynamic_config, wal_directory
 from pgha.operations.patroni.members import wait_for_member
 from pgha.operations.pgbackrest import claim
 from pgha.operations.pgbackrest import hosts as pgbackrest
+from pgha.operations.procedures.restore import roles
 from pgha.operations.procedures.restore.plan import (
     STAMP,
     RestorePlan,
@@ -145,6 +146,7 @@ def report(node: Node, plan: RestorePlan) -> list[str]:
         rows.append(("disabled", f"{disabled}; docs/clone.md says why"))
     if subscriptions := log.get("subscriptions"):
         rows.append(("incomplete", f"subscriptions {subscriptions}, see docs/restore.md"))
+    rows += roles.report(cluster)
     keepers = [
         member.name
         for member in cluster.postgres_members

@@ -15,6 +15,7 @@ from pgha.facts.restorable import ArchiveListing
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.postgres import patroni_config, session
+from pgha.model.procedures.restore.roles import RETURNED, SAVED
 from pgha.model.procedures.restore.targets import Target, parse_target
 from pgha.model.settings.databases import OWN_ROLES
 from pgha.model.tasks import command
@@ -69,7 +70,8 @@ def write_plan(node: Node, plan: RestorePlan) -> Commands:
         # Remove what a finished or canceled restore left, but no former data directory. The plan of
         # a canceled restore stays until the new one replaces it: without a plan, a deploy would
         # start this member although the cluster is stopped.
-        leftovers = [QuoteString(f"{work}/{name}") for name in ("mark", "log", "now", REVIEW)]
+        names = ("mark", "log", "now", REVIEW, SAVED, RETURNED)
+        leftovers = [QuoteString(f"{work}/{name}") for name in names]
         yield StringCommand(
             f"{AS_OWNER}systemctl stop 'pgha-restore@*.service' && as_owner rm -f", *leftovers,
             *wal_directory.and_remove(node.cluster, restored_dir(node.cluster)),

@@ -1,0 +1,235 @@
+"""The roles of a restored database, on a real PostgreSQL. A copy of its data is the backup."""
+
+import shutil
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from unittest.mock import patch
+
+import pytest
+
+from pgha.facts.restore import ReviewList, Saved, SavedRoles
+from pgha.model.secrets.scram import verifier
+from pgha.model.systems.platforms import Platform
+from pgha.operations.postgresql import databases
+from pgha.operations.procedures.restore import roles
+from tests.support import fact_values, harness, local_facts, server_states
+from tests.support.clusters import SECRETS
+from tests.support.fact_values import PLAN
+from tests.support.local_postgres import Server, needs_postgres, running_server, temporary_home
+
+pytestmark = [pytest.mark.slow, needs_postgres]
+
+SETTINGS: dict[str, Any] = {"app": {}, "kept": {"keep_password": True}}
+TARGET = """
+CREATE ROLE app LOGIN PASSWORD 'old'; CREATE ROLE kept LOGIN PASSWORD 'old';
+CREATE ROLE replicator LOGIN PASSWORD 'old'; CREATE ROLE manual LOGIN PASSWORD 'old';
+CREATE ROLE dropped LOGIN CREATEDB IN ROLE pg_monitor; CREATE ROLE locked LOGIN;
+CREATE ROLE expired LOGIN; CREATE ROLE limited LOGIN; CREATE ROLE opened;
+CREATE ROLE demoted LOGIN SUPERUSER; CREATE ROLE "o'd\\d ""é"";\n\n" LOGIN;
+CREATE TABLE salaries (); GRANT SELECT ON salaries TO dropped;
+"""
+SINCE = f"""
+ALTER ROLE app PASSWORD '{verifier(SECRETS.role("app"))}';
+ALTER ROLE kept PASSWORD 'new'; ALTER ROLE manual PASSWORD 'new';
+DROP OWNED BY dropped; DROP ROLE dropped; ALTER ROLE locked NOLOGIN; ALTER ROLE opened LOGIN;
+ALTER ROLE expired VALID UNTIL '2020-01-01'; ALTER ROLE limited CONNECTION LIMIT 0;
+ALTER ROLE demoted NOSUPERUSER; DROP ROLE "o'd\\d ""é"";\n\n";
+CREATE ROLE later LOGIN PASSWORD 'new';
+"""
+OPEN = """SELECT rolname FROM pg_authid WHERE rolcanlogin AND rolconnlimit <> 0 AND oid <> 10
+AND coalesce(rolvaliduntil, 'infinity') > now() AND rolname <> 'replicator' ORDER BY 1"""
+PASSWORDS = "SELECT rolpassword FROM pg_authid WHERE rolname IN ('app', 'kept', 'manual')"
+PASSWORDS += " ORDER BY rolname"
+
+
+def stop(server: Server) -> None:
+    server.run("pg_ctl", "stop", "-D", server.data, "-m", "fast")
+
+
+def save(server: Server) -> Saved | None:
+    command = SavedRoles().command(str(server.bin / "psql"), server.port).get_raw_value()
+    done = shell(command, f"{SECRETS.etcd_patroni}\n", PGHOST=str(server.home))
+    return SavedRoles().process(done.stdout.splitlines())
+
+
+def shell(command: str, stdin: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    environment = {"PATH": "/usr/bin:/bin:/usr/sbin:/sbin", **variables}
+    done = subprocess.run(
+        ["sh", "-c", command], input=stdin, env=environment, capture_output=True, text=True
+    )
+    assert done.returncode == 0, done.stderr
+    assert "SCRAM-SHA" not in command + done.stdout + done.stderr
+    return done
+
+
+class Restored(Server):
+    """A copy of data that was shut down, with the work directory of a restore."""
+
+    def carry_over(self, saved: Saved | None, settings: Any = SETTINGS, **plan: Any) -> list[str]:
+        """Run the operation, start the server, and return the lines of the report."""
+        if saved:
+            (self.home / "roles").write_text(saved.text)
+        case = {
+            "host": PLAN.host,
+            "cluster": {"postgresql_roles": settings, "postgresql_version": self.version},
+            "arguments": {"plan": {"source": str(self.data), **plan}},
+            "facts": {"RestoreProgress": {}, "ReviewList": None},
+        }
+        with (
+            patch.object(roles, "work_dir", lambda _: str(self.home)),
+            patch.object(Platform, "postgresql_bin", str(self.bin)),
+        ):
+            (command,) = harness.run(roles.carry_over, case).commands
+            shell(command.get_raw_value(), harness.stdin(command))
+            found = local_facts.read(ReviewList(), work_dir=str(self.home), file_name="returned")
+            case["facts"] = {"RestoreProgress": {}, "ReviewList": found}
+            lines = harness.run(roles.carry_over, case).logs
+        self.start()
+        return lines
+
+    @property
+    def version(self) -> int:
+        return int((self.data / "PG_VERSION").read_text())
+
+    def copy(self, data: Path) -> None:
+        shutil.rmtree(self.data, ignore_errors=True)
+        subprocess.run(["cp", "-a", data, self.data], check=True)
+
+    def has_password(self, role: str, password: str) -> bool:
+        stored = self.sql(f"SELECT rolpassword FROM pg_authid WHERE rolname = '{role}'")
+        return stored == verifier(password, stored.split("$")[1])
+
+
+@pytest.fixture(scope="module")
+def live() -> Iterator[Server]:
+    """A running server. Its folders `backup` and `old` have its data before and after SINCE."""
+    with running_server() as server:
+        server.sql("ALTER SYSTEM SET fsync = off; ALTER SYSTEM SET max_prepared_transactions = 1")
+        for statements, name in ((TARGET, "backup"), (SINCE, "old")):
+            server.sql(statements)
+            stop(server)
+            subprocess.run(["cp", "-a", server.data, server.home / name], check=True)
+            server.start()
+        yield server
+
+
+@pytest.fixture
+def restored(live: Server) -> Iterator[Restored]:
+    with temporary_home() as home:
+        server = Restored(home)
+        server.copy(live.home / "backup")
+        try:
+            yield server
+        finally:
+            if (server.data / "postmaster.pid").exists():
+                stop(server)
+
+
+def test_a_restore_opens_no_door_that_was_closed(live: Server, restored: Restored) -> None:
+    lines = restored.carry_over(save(live))
+    assert restored.sql(OPEN).split() == ["app", "demoted", "kept", "manual"]
+    # The salt stays, too: PgBouncer logs in with the keys of its clients.
+    assert restored.sql(PASSWORDS) == live.sql(PASSWORDS)
+    assert restored.has_password("replicator", SECRETS.replication)
+    assert lines[:-1] == [
+        "locked role dropped: CREATEDB, LOGIN, member of pg_monitor,"
+        " privileges on objects in postgres",
+        "locked role locked: LOGIN",
+        'locked role o\'d\\d "é";\\n\\n: LOGIN',
+        "returned role demoted: SUPERUSER",
+    ]
+    stop(restored)
+    assert restored.carry_over(None) == lines, "a killed run is repeated"
+    assert restored.sql(PASSWORDS) == live.sql(PASSWORDS)
+
+
+def test_an_undo_locks_only_what_was_closed_since(live: Server, restored: Restored) -> None:
+    restored.carry_over(save(live))
+    restored.sql("DROP ROLE manual; ALTER ROLE app NOLOGIN; ALTER ROLE kept PASSWORD 'newest'")
+    saved = save(restored)
+    stop(restored)
+    restored.copy(live.home / "old")
+    restored.carry_over(saved, target="undo")
+    assert restored.sql(OPEN).split() == ["demoted", "kept", "later"]
+    assert restored.has_password("kept", "newest")
+
+
+@pytest.mark.parametrize("saved", [None, Saved(True, 0, "damaged")], ids=["down", "damaged"])
+def test_without_current_roles_only_the_secrets_are_trusted(
+    saved: Saved | None, restored: Restored
+) -> None:
+    lines = restored.carry_over(saved)
+    assert restored.sql(OPEN) == "app"
+    assert restored.has_password("app", SECRETS.role("app"))
+    assert "locked role manual: LOGIN" in lines
+
+
+def test_the_end_of_the_archive_has_the_last_roles_of_a_lost_cluster(restored: Restored) -> None:
+    assert restored.carry_over(None, target="latest") == []
+    assert "manual" in restored.sql(OPEN).split()
+    assert restored.has_password("app", SECRETS.role("app"))
+
+
+def test_a_newer_role_of_the_settings_exists_at_once(live: Server, restored: Restored) -> None:
+    restored.carry_over(save(live), SETTINGS | {"later": {"keep_password": True}})
+    assert "later" in restored.sql(OPEN).split()
+    assert restored.has_password("later", "new")
+
+
+def test_a_prepared_transaction_does_not_block(live: Server, restored: Restored) -> None:
+    restored.start()
+    restored.sql("BEGIN; ALTER ROLE locked PASSWORD 'x'; PREPARE TRANSACTION 'p'")
+    stop(restored)
+    lines = restored.carry_over(save(live))
+    assert [line for line in lines if "role locked: LOGIN, " in line and "prepared" in line]
+    assert restored.sql(PASSWORDS) == live.sql(PASSWORDS)
+
+
+def test_a_name_in_another_encoding_does_not_block(restored: Restored) -> None:
+    restored.start()
+    restored.sql("CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0")
+    restored.sql('CREATE ROLE U&"caf\\00e9" LOGIN', database="latin")
+    saved = save(restored)
+    stop(restored)
+    assert "locked role caf: LOGIN" in restored.carry_over(saved)
+
+
+def test_the_later_steps_keep_a_lock_and_a_password() -> None:
+    state = server_states.server({"app": server_states.role(login=False)})
+    state["databases"]["template1"] = server_states.database("postgres")
+    case = {"facts": {"ServerObjects": state}, "arguments": {"drop": False}}
+    with patch.dict(fact_values.EXPAND, ServerObjects=lambda value, _: value):
+        assert "ALTER ROLE" in str(harness.run(databases.apply, case).logs)
+        case["arguments"] = {"drop": False, "sets_logins": False}
+        assert "ALTER ROLE" not in str(harness.run(databases.apply, case).logs)
+
+
+def test_a_stopped_member_has_no_roles(restored: Restored) -> None:
+    command = SavedRoles().command(str(restored.bin / "psql"), restored.port).get_raw_value()
+    assert shell(command, "key\n", PGHOST=str(restored.home)).stdout == ""
+
+
+@pytest.mark.parametrize(
+    ("plan", "is_primary", "text"),
+    [
+        ({}, True, "of node1"),
+        ({}, False, "of node3"),
+        ({"target": "latest"}, False, None),
+        ({"is_other_database": True}, True, None),
+        ({"is_other_database": True, "origin": "shop"}, True, "of node1"),
+    ],
+    ids=["primary", "furthest replica", "the archive is ahead", "new hosts", "clone"],
+)
+def test_which_member_has_the_current_roles(plan: Any, is_primary: bool, text: str | None) -> None:
+    case = {
+        "host": "node2",
+        "arguments": {"plan": plan},
+        "facts": {"RestoreProgress": {}, "SavedRoles": None},
+        "peers": {
+            "node1": {"SavedRoles": Saved(is_primary, 1, "of node1")},
+            "node3": {"SavedRoles": Saved(False, 2, "of node3")},
+        },
+    }
+    assert harness.run(roles.save, case).files.get("/data/pgdata.restore/roles") == text
