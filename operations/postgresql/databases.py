@@ -46,9 +46,7 @@ changed_slots = per_run(dict[str, bool])
 
 @operation("Update roles, databases and privileges")
 def apply(node: Node, secrets: Secrets, drop: bool = True, sets_logins: bool = True) -> Commands:
-    """Create and change roles, databases and privileges.
-
-    Call this on every database host. Only the primary changes anything.
+    """Create and change roles, databases and privileges. Only the primary changes anything.
 
     + drop: drop what is `absent`, and create replication slots. A restore does neither: it may have
       brought something back on purpose.
@@ -70,8 +68,7 @@ def apply(node: Node, secrets: Secrets, drop: bool = True, sets_logins: bool = T
         installed_extensions.require_packages(wanted, state)
     passwords = {name: secrets.role(name) for name in node.cluster.password_roles if sets_logins}
     if not sets_logins:
-        for name in wanted.roles.keys() & state["roles"].keys():
-            state["roles"][name]["login"] |= wanted.roles[name].login  # so it needs no change
+        _keep_locks(wanted, state)
     changes = databases.changes(wanted, applied, state, passwords)
     if not drop:
         # No backup contains slots. New ones would skip changes, so the next deploy reports them.
@@ -97,6 +94,12 @@ def apply(node: Node, secrets: Secrets, drop: bool = True, sets_logins: bool = T
     pools.changes().add("roles and databases")
     changed_slots().update(dict.fromkeys(differing.new, True))
     changed_slots().update(dict.fromkeys(differing.dropped, False))
+
+
+def _keep_locks(wanted: Objects, state: ServerState) -> None:
+    """Count locked roles as able to log in, so that no statement unlocks them."""
+    for name in wanted.roles.keys() & state["roles"].keys():
+        state["roles"][name]["login"] |= wanted.roles[name].login
 
 
 def _report_skipped(
