@@ -99,7 +99,9 @@ def apply(node: Node, secrets: Secrets, drop: bool = True, sets_logins: bool = T
 def _keep_locks(wanted: Objects, state: ServerState) -> None:
     """Count locked roles as able to log in, so that no statement unlocks them."""
     for name in wanted.roles.keys() & state["roles"].keys():
-        state["roles"][name]["login"] |= wanted.roles[name].login
+        role, limit = state["roles"][name], wanted.roles[name].connection_limit
+        role["login"] |= wanted.roles[name].login
+        role["limit"] = role["limit"] or (-1 if limit is None else limit)
 
 
 def _report_skipped(

@@ -29,6 +29,7 @@ def test_a_dry_run_prints_the_summary(secrets_file: Path) -> None:
         # The only host that can read the source, whether it is the primary or not.
         "  primary      @fake/node1; the replicas are re-created from it",
         "  lost         everything in this cluster; only the old data still has it",
+        "  note         roles that only the original has are locked, and lose their passwords",
     ):
         assert line in run.stderr.splitlines()
 

@@ -50,6 +50,7 @@ def test_a_dry_run_prints_the_summary_once_and_needs_no_confirmation(secrets_fil
 def test_the_summary_mentions_that_another_database_is_replaced(secrets_file: Path) -> None:
     run = restore("--dry", *data(target=TARGET), secrets=secrets_file, situation="another_database")
     assert "  replaces     another database, which is running now" in run.stderr
+    assert "  note         no primary has the current roles: " in run.stderr
 
 
 def test_one_etcd_member_that_answers_is_enough(secrets_file: Path) -> None:

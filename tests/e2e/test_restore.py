@@ -237,7 +237,8 @@ def test_a_restore_and_its_undo_open_no_door(old_data_removed: None) -> None:
         run = restore(target)
         assert run.code == 0, run.stderr[-6000:]
         assert "role bob: LOGIN, member of pg_monitor" in run.stdout
-        sql("DROP ROLE eve")
+        sql("ALTER ROLE bob LOGIN; DROP ROLE eve")
+        assert not logs_in("bob", "old")
         assert undo(newest_old_data()).code == 0
         assert (logs_in("carol", "new"), logs_in("eve", "new")) == (True, False)
     finally:

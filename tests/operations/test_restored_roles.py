@@ -10,10 +10,12 @@ from unittest.mock import patch
 import pytest
 
 from pgha.facts.restore import ReviewList, Saved, SavedRoles
+from pgha.model import tasks
 from pgha.model.secrets.scram import verifier
 from pgha.model.systems.platforms import Platform
 from pgha.operations.postgresql import databases
 from pgha.operations.procedures.restore import roles
+from pgha.operations.procedures.restore.plan import RestorePlan
 from tests.support import fact_values, harness, local_facts, server_states
 from tests.support.clusters import SECRETS
 from tests.support.fact_values import PLAN
@@ -67,24 +69,30 @@ def shell(command: str, stdin: str, **variables: str) -> subprocess.CompletedPro
 class Restored(Server):
     """A copy of data that was shut down, with the work directory of a restore."""
 
-    def carry_over(self, saved: Saved | None, settings: Any = SETTINGS, **plan: Any) -> list[str]:
+    old_data = "another directory"
+
+    def carry_over(
+        self, saved: Saved | None, settings: Any = SETTINGS, end: str = "0/1", **plan: Any
+    ) -> list[str]:
         """Run the operation, start the server, and return the lines of the report."""
         if saved:
             (self.home / "roles").write_text(saved.text)
+        facts = {"RestoreProgress": {}, "ReviewList": None, "RecoveryLog": {"lsn": end}}
         case = {
             "host": PLAN.host,
             "cluster": {"postgresql_roles": settings, "postgresql_version": self.version},
             "arguments": {"plan": {"source": str(self.data), **plan}},
-            "facts": {"RestoreProgress": {}, "ReviewList": None},
+            "facts": facts,
         }
         with (
             patch.object(roles, "work_dir", lambda _: str(self.home)),
+            patch.object(RestorePlan, "old_data", lambda *_: self.old_data),
             patch.object(Platform, "postgresql_bin", str(self.bin)),
         ):
             (command,) = harness.run(roles.carry_over, case).commands
             shell(command.get_raw_value(), harness.stdin(command))
             found = local_facts.read(ReviewList(), work_dir=str(self.home), file_name="returned")
-            case["facts"] = {"RestoreProgress": {}, "ReviewList": found}
+            case["facts"] = facts | {"ReviewList": found}
             lines = harness.run(roles.carry_over, case).logs
         self.start()
         return lines
@@ -96,6 +104,13 @@ class Restored(Server):
     def copy(self, data: Path) -> None:
         shutil.rmtree(self.data, ignore_errors=True)
         subprocess.run(["cp", "-a", data, self.data], check=True)
+
+    def replace(self, data: Path) -> Saved | None:
+        """Save the roles, then replace the data."""
+        saved = save(self)
+        stop(self)
+        self.copy(data)
+        return saved
 
     def has_password(self, role: str, password: str) -> bool:
         stored = self.sql(f"SELECT rolpassword FROM pg_authid WHERE rolname = '{role}'")
@@ -129,7 +144,7 @@ def restored(live: Server) -> Iterator[Restored]:
 
 def test_a_restore_opens_no_door_that_was_closed(live: Server, restored: Restored) -> None:
     lines = restored.carry_over(save(live))
-    assert restored.sql(OPEN).split() == ["app", "demoted", "kept", "manual"]
+    assert restored.sql(OPEN).split() == ["app", "demoted", "kept", "manual", "opened"]
     # The salt stays, too: PgBouncer logs in with the keys of its clients.
     assert restored.sql(PASSWORDS) == live.sql(PASSWORDS)
     assert restored.has_password("replicator", SECRETS.replication)
@@ -146,24 +161,47 @@ def test_a_restore_opens_no_door_that_was_closed(live: Server, restored: Restore
 
 
 def test_an_undo_locks_only_what_was_closed_since(live: Server, restored: Restored) -> None:
+    restored.old_data = str(restored.data)
     restored.carry_over(save(live))
     restored.sql("DROP ROLE manual; ALTER ROLE app NOLOGIN; ALTER ROLE kept PASSWORD 'newest'")
-    saved = save(restored)
-    stop(restored)
-    restored.copy(live.home / "old")
-    restored.carry_over(saved, target="undo")
-    assert restored.sql(OPEN).split() == ["demoted", "kept", "later"]
+    lines = restored.carry_over(restored.replace(live.home / "old"), target="undo")
+    assert restored.sql(OPEN).split() == ["demoted", "kept", "later", "opened"]
     assert restored.has_password("kept", "newest")
+    assert lines[-1].startswith(f"to unlock app: {tasks.command('deploy')};")
 
 
-@pytest.mark.parametrize("saved", [None, Saved(True, 0, "damaged")], ids=["down", "damaged"])
+def test_a_second_restore_locks_what_the_first_removed(live: Server, restored: Restored) -> None:
+    restored.carry_over(save(live))
+    assert "locked role later: LOGIN" in restored.carry_over(restored.replace(live.home / "old"))
+    assert restored.sql("SELECT rolpassword FROM pg_authid WHERE rolname = 'later'") == ""
+
+
 def test_without_current_roles_only_the_secrets_are_trusted(
-    saved: Saved | None, restored: Restored
+    live: Server, restored: Restored
 ) -> None:
-    lines = restored.carry_over(saved)
-    assert restored.sql(OPEN) == "app"
+    restored.old_data = str(restored.data)
+    lines = restored.carry_over(Saved(True, 0, "damaged"))
+    assert restored.sql(OPEN).split() == ["app", "kept"]
     assert restored.has_password("app", SECRETS.role("app"))
-    assert "locked role manual: LOGIN" in lines
+    assert restored.sql(PASSWORDS).count("SCRAM") == 1
+    assert {"locked role kept: LOGIN", "locked role manual: LOGIN"} <= {*lines}
+    restored.carry_over(restored.replace(live.home / "old"), target="undo")
+    for query in (OPEN, PASSWORDS):
+        assert restored.sql(query) == live.sql(query), "an undo reverts the restore's own locks"
+
+
+def test_a_replica_counts_only_if_it_has_passed_the_target(
+    live: Server, restored: Restored
+) -> None:
+    (restored.data / "standby.signal").touch()
+    restored.start()
+    stale = restored.replace(live.home / "old")
+    restored.carry_over(stale, end=live.sql("SELECT pg_current_wal_lsn()"), target="latest")
+    assert restored.has_password("manual", "new")
+    stop(restored)
+    restored.carry_over(stale, target="latest")
+    assert restored.has_password("manual", "old")
+    assert restored.has_password("app", SECRETS.role("app"))
 
 
 def test_the_end_of_the_archive_has_the_last_roles_of_a_lost_cluster(restored: Restored) -> None:
@@ -196,10 +234,12 @@ def test_a_name_in_another_encoding_does_not_block(restored: Restored) -> None:
     assert "locked role caf: LOGIN" in restored.carry_over(saved)
 
 
-def test_the_later_steps_keep_a_lock_and_a_password() -> None:
-    state = server_states.server({"app": server_states.role(login=False)})
+@pytest.mark.parametrize("lock", [{"login": False}, {"limit": 0}], ids=str)
+def test_the_later_steps_keep_a_lock_and_a_password(lock: dict[str, Any]) -> None:
+    state = server_states.server({"app": server_states.role(**{"limit": 5, **lock})})
     state["databases"]["template1"] = server_states.database("postgres")
-    case = {"facts": {"ServerObjects": state}, "arguments": {"drop": False}}
+    case: dict[str, Any] = {"facts": {"ServerObjects": state}, "arguments": {"drop": False}}
+    case["cluster"] = {"postgresql_roles": {"app": {"connection_limit": 5}}}
     with patch.dict(fact_values.EXPAND, ServerObjects=lambda value, _: value):
         assert "ALTER ROLE" in str(harness.run(databases.apply, case).logs)
         case["arguments"] = {"drop": False, "sets_logins": False}
@@ -216,11 +256,11 @@ def test_a_stopped_member_has_no_roles(restored: Restored) -> None:
     [
         ({}, True, "of node1"),
         ({}, False, "of node3"),
-        ({"target": "latest"}, False, None),
+        ({"target": "latest"}, False, "of node3"),
         ({"is_other_database": True}, True, None),
         ({"is_other_database": True, "origin": "shop"}, True, "of node1"),
     ],
-    ids=["primary", "furthest replica", "the archive is ahead", "new hosts", "clone"],
+    ids=["primary", "furthest replica", "latest", "new hosts", "clone"],
 )
 def test_which_member_has_the_current_roles(plan: Any, is_primary: bool, text: str | None) -> None:
     case = {
@@ -232,4 +272,6 @@ def test_which_member_has_the_current_roles(plan: Any, is_primary: bool, text: s
             "node3": {"SavedRoles": Saved(False, 2, "of node3")},
         },
     }
-    assert harness.run(roles.save, case).files.get("/data/pgdata.restore/roles") == text
+    result = harness.run(roles.save, case)
+    assert result.files.get("/data/pgdata.restore/roles") == text
+    assert ("could not read the roles" in str(result.logs)) != is_primary

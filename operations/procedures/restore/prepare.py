@@ -30,7 +30,7 @@ from pgha.operations import guards, preflight, run
 from pgha.operations.patroni import additions
 from pgha.operations.pgbackrest import claim
 from pgha.operations.preflight.confirm import require_confirmation
-from pgha.operations.procedures.restore import passphrases, review
+from pgha.operations.procedures.restore import passphrases, review, roles
 from pgha.operations.procedures.restore.plan import (
     RestorePlan,
     all_progress,
@@ -99,7 +99,12 @@ def confirm_plan(
     plan, summary = make_plan(hosts)
     if plan.host:  # "" if an undo only cancels a restore: it stops no member
         _refuse_without_quorum(node.cluster)
-        notes = (f"{c.problem}; {NOTES[c.state]}" for c in found.conditions if c.state in NOTES)
+        notes = [f"{c.problem}; {NOTES[c.state]}" for c in found.conditions if c.state in NOTES]
+        is_unknown = not found.primary or (plan.is_other_database and not plan.is_undo)
+        if plan.origin:
+            notes.append("roles that only the original has are locked, and lose their passwords")
+        elif is_unknown and not unfinished_plan(hosts):
+            notes.append(f"no primary has the current roles: {roles.UNKNOWN}")
         summary += fields(("note", note) for note in notes)
         summary += additions.warnings(node.cluster, hosts, found.primary)
     require_confirmation(node.cluster.general.name, ["", *summary])

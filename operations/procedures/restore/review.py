@@ -13,7 +13,7 @@ from pgha.facts.restore import ReviewList
 from pgha.model.cluster import Cluster, Node
 from pgha.model.databases import slots
 from pgha.model.errors import ClusterError
-from pgha.model.procedures.restore.roles import LOST
+from pgha.model.procedures.restore.roles import VERSIONS
 from pgha.model.settings.databases import OWN_ROLES, present
 from pgha.model.text import printable
 from pgha.operations import operation
@@ -76,7 +76,7 @@ def _named(cluster: Cluster) -> Iterator[tuple[str, str]]:
     """Yield the subjects and details that the cluster itself or its settings explain."""
     for name in OWN_ROLES:
         yield from ((f"role {name}", detail) for detail in (EXISTS, "LOGIN", "PASSWORD"))
-    yield "database template0", f"parameter {LOST}"
+    yield "database template0", f"parameter {VERSIONS}"
     yield "role replicator", "REPLICATION"
     yield "role monitoring", "member of pg_monitor"
     yield "database postgres", "privileged function pgbouncer.verifier(text)"

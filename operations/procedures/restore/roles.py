@@ -14,12 +14,13 @@ from pyinfra import host, state
 from pyinfra.api import StringCommand
 
 from pgha.agents.restore import isolation
-from pgha.facts.restore import READ_KEY, ReviewList, SavedRoles
+from pgha.facts.restore import READ_KEY, RecoveryLog, ReviewList, SavedRoles
 from pgha.model.cluster import Cluster, Node
 from pgha.model.postgres import session
 from pgha.model.procedures.restore import roles
 from pgha.model.secrets import Secrets
 from pgha.model.settings.databases import present
+from pgha.model.tasks import command
 from pgha.model.text import printable
 from pgha.operations import Commands, operation, postgresql, run
 from pgha.operations.procedures.restore.plan import (
@@ -39,8 +40,9 @@ PARAMETERS = {
     **isolation.PRIVATE, "archive_mode": "on", "shared_buffers": "16MB", "exit_on_error": "on",
     "shared_preload_libraries": "", "session_preload_libraries": "", "client_encoding": "UTF8",
     "log_destination": "stderr", "log_error_verbosity": "terse", "log_min_messages": "error",
-    "log_checkpoints": "off", "jit": "off",
+    "log_checkpoints": "off", "jit": "off", **isolation.NO_WORKERS,
 }  # fmt: skip
+UNKNOWN = "roles without a password in the secrets may be locked, see docs/restore.md"
 
 
 @operation("Save the current roles")
@@ -54,14 +56,13 @@ def save(node: Node, secrets: Secrets, plan: RestorePlan) -> Commands:
     answers = []
     for name in {m.name for m in node.cluster.promotable_members} - run.absent:
         key = StringIO(f"{secrets.etcd_patroni}\n")  # logs do not show a StringIO
-        answer = read_if_up(SavedRoles, name, fresh=True, _stdin=key, **node.server)
-        # A replica may be behind the end of the archive.
-        answers += [answer] if answer and (answer.is_primary or not _is_newest(plan)) else []
-    if not answers:
-        host.noop("no member answers; what an interrupted run has saved stays")
-        return
-    path = f"{work_dir(node.cluster)}/{roles.SAVED}"
-    yield from files.write([files.File(path, max(answers).text, "postgres", "postgres", "600")])
+        if answer := read_if_up(SavedRoles, name, fresh=True, _stdin=key, **node.server):
+            answers.append(answer)
+    if not any(answer.is_primary for answer in answers):
+        say(f"could not read the roles of a primary; unless they were saved before, {UNKNOWN}")
+    if answers:
+        path = f"{work_dir(node.cluster)}/{roles.SAVED}"
+        yield from files.write([files.File(path, max(answers).text, "postgres", "postgres", "600")])
 
 
 @operation("Give the restored roles their current logins and passwords")
@@ -75,13 +76,17 @@ def carry_over(node: Node, secrets: Secrets, plan: RestorePlan) -> Commands:
     passwords = dict(zip(postgresql.SYSTEM_ROLES, system, strict=True))
     passwords |= {n: secrets.roles[n] for n in cluster.password_roles if n in secrets.roles}
     logins = [name for name, role in present(cluster.postgresql.roles).items() if role.login]
-    statements = [*postgresql.LOG_NOTHING, roles.carry_over(passwords, logins, _is_newest(plan))]
+    # The replicas of an undo or a clone are on another history than the restored data.
+    log = read(RecoveryLog, fresh=True, work_dir=work_dir(cluster)) or {}
+    end = "0/0" if plan.is_undo or plan.origin else log.get("lsn") or "FFFFFFFF/FFFFFFFF"
+    is_newest = plan.target == "latest" and not (plan.origin or plan.as_of or plan.is_chosen)
+    sql = roles.carry_over(passwords, logins, is_newest, end, plan.source, plan.old_data(cluster))
     server = [f"{node.platform.postgresql_bin}/postgres", "--single", "-j", "-D", plan.source]
     yield StringCommand(
         f"{READ_KEY} PGHA_WORK={quote(work_dir(cluster))} runuser -u postgres -- {join(server)}",
         session.options(cluster.postgresql.version, role=None),
         join(isolation.as_options(PARAMETERS)), "postgres >/dev/null",
-        _stdin=StringIO("\n\n".join([secrets.etcd_patroni, *statements, ""])),
+        _stdin=StringIO("\n\n".join([secrets.etcd_patroni, *postgresql.LOG_NOTHING, sql, ""])),
     )  # fmt: skip
     # With a large database, the report comes hours later.
     for name, text in report(cluster):
@@ -100,6 +105,8 @@ def report(cluster: Cluster) -> Iterator[tuple[str, str]]:
         yield name, printable(f"role {role}: {', '.join(texts)}")
     if locked:
         yield "to unlock", "ALTER ROLE … LOGIN PASSWORD …, see docs/restore.md"
+    if declared := ", ".join(sorted(locked & {*cluster.password_roles})):
+        yield "to unlock", f"{declared}: {command('deploy')}; until then, health checks fail"
 
 
 def _is_due(node: Node, plan: RestorePlan) -> bool:
@@ -107,7 +114,3 @@ def _is_due(node: Node, plan: RestorePlan) -> bool:
     if not is_restored_host(plan) or plan.source == node.cluster.postgresql.data_dir:
         return False
     return state.is_executing and not is_swapped(node.cluster, plan, progress_of(host.name, node))
-
-
-def _is_newest(plan: RestorePlan) -> bool:
-    return plan.target == "latest" and not (plan.origin or plan.as_of or plan.is_chosen)

@@ -8,12 +8,12 @@ from pgha.model.sql import array, literal
 
 SAVED, RETURNED = "roles", "returned"  # in the work directory of a restore
 CIPHER = "openssl enc -aes-256-cbc -pbkdf2 -a -pass env:PGHA_KEY"
-# A parameter of template0, with the OIDs and names of the logins that restores have removed. An
-# undo would otherwise take them for roles that were dropped.
-LOST = "pgha.lost_roles"
+# A parameter of template0, with the path of the last restore's old data, and the versions of the
+# roles just after that restore. Its undo carries over only the roles that have changed since.
+VERSIONS = "pgha.restored_roles"
 
 _ROLES = f"""
-SELECT oid || ' ' || rolname AS id, rolname::text AS name, rolcanlogin AS login,
+SELECT xmin::text || ' ' || rolname AS version, rolname::text AS name, rolcanlogin AS login,
     rolpassword AS password, rolvaliduntil AS expiry, rolconnlimit AS sessions, ARRAY(
         SELECT name FROM unnest('{{SUPERUSER,CREATEROLE,CREATEDB,REPLICATION,BYPASSRLS}}'::text[],
             ARRAY[rolsuper, rolcreaterole, rolcreatedb, rolreplication, rolbypassrls]
@@ -23,18 +23,19 @@ SELECT oid || ' ' || rolname AS id, rolname::text AS name, rolcanlogin AS login,
         UNION SELECT 'privileges on ' || coalesce(
             'objects in ' || datname, pg_describe_object(classid, objid, 0))
         FROM pg_shdepend LEFT JOIN pg_database d ON d.oid = dbid
-        WHERE refobjid = r.oid AND deptype IN ('a', 'o') AND classid <> 'pg_auth_members'::regclass
-    ) AS rights
+        WHERE refclassid = 'pg_authid'::regclass AND refobjid = r.oid AND deptype IN ('a', 'o')
+        AND classid <> 'pg_auth_members'::regclass
+    ) AS rights, CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() END AS replayed
 FROM pg_authid r WHERE rolname !~ '^pg_' AND rolname <> ALL ({array(sorted(OWN_ROLES))})"""  # noqa: S608
-# Roles that restores have removed have only an ID.
 SAVE = f"""COPY ({_ROLES}
-UNION ALL SELECT unnest(substr(entry, length('{LOST}=') + 1)::text[]), NULL, NULL, NULL, NULL,
-    NULL, NULL
-FROM pg_db_role_setting, unnest(setconfig) entry WHERE starts_with(entry, '{LOST}=') AND setrole = 0
-AND setdatabase = (SELECT oid FROM pg_database WHERE datname = 'template0')) TO STDOUT"""  # noqa: S608
+UNION ALL SELECT unnest(substr(entry, length('{VERSIONS}=') + 1)::text[]), NULL, NULL, NULL, NULL,
+    NULL, NULL, NULL
+FROM pg_db_role_setting, unnest(setconfig) entry WHERE starts_with(entry, '{VERSIONS}=')
+AND setrole = 0 AND setdatabase = (SELECT oid FROM pg_database WHERE datname = 'template0')
+) TO STDOUT"""  # noqa: S608
 
 _CARRY_OVER = """
-DECLARE missing text; lost text[]; is_known bool;
+DECLARE missing text; versions text[];
 BEGIN
     CREATE TEMP TABLE given AS SELECT * FROM unnest({names}, {verifiers}) AS given (name, password);
     FOR missing IN SELECT unnest({logins}) EXCEPT SELECT rolname FROM pg_authid LOOP
@@ -45,35 +46,39 @@ BEGIN
     -- It stays empty if no member has answered, or if the file is damaged.
     COPY saved FROM PROGRAM
         'rows=$({cipher} -d -in "$PGHA_WORK/{saved}" 2>/dev/null) && printf %s "$rows"; true';
-    is_known := EXISTS (SELECT FROM saved);
-    lost := ARRAY(SELECT id FROM saved WHERE login IS NOT FALSE AND NOT EXISTS (
-        SELECT FROM restored r WHERE r.id = saved.id OR r.name = saved.name));
-    IF is_known THEN
-        EXECUTE format('ALTER DATABASE template0 SET {lost} = %L', lost);
+    versions := ARRAY(SELECT version FROM saved WHERE name IS NULL);
+    DELETE FROM saved WHERE name IS NULL OR replayed <= {end};
+    IF NOT EXISTS (SELECT FROM saved) THEN
+        INSERT INTO saved SELECT version, name, login OR NOT {is_newest},
+            CASE WHEN {is_newest} THEN password END, expiry, sessions, rights, {end}
+        FROM restored WHERE {is_newest} OR name = ANY ({logins});
+    ELSIF {source} = ANY (versions) THEN
+        -- An undo keeps the roles that are unchanged since the restore, and those that it removed.
+        UPDATE saved s SET login = r.login, password = coalesce(r.password, s.password),
+            expiry = r.expiry, sessions = r.sessions
+        FROM restored r WHERE r.name = s.name AND s.version = ANY (versions);
+        INSERT INTO saved SELECT * FROM restored WHERE name NOT IN (SELECT name FROM saved)
+        AND name NOT IN (SELECT substr(v, strpos(v, ' ') + 1) FROM unnest(versions) v);
     END IF;
-    -- These roles count as unchanged since the target. All others that were not saved are locked.
-    INSERT INTO saved
-    SELECT id, name, login OR g.password IS NOT NULL AND NOT {is_newest},
-        coalesce(g.password, r.password), expiry, sessions, rights
-    FROM restored r LEFT JOIN given g USING (name)
-    WHERE CASE WHEN is_known THEN id IN (SELECT id FROM saved WHERE name IS NULL)
-        ELSE {is_newest} OR g.password IS NOT NULL END
-    AND NOT EXISTS (SELECT FROM saved s WHERE s.name = r.name);
     -- A prepared transaction can hold a role, and cannot be ended before the cluster runs.
     CREATE TEMP TABLE free AS SELECT rolname::text AS name FROM pg_authid FOR UPDATE SKIP LOCKED;
+    UPDATE pg_authid SET rolcanlogin = false, rolpassword = NULL
+    FROM restored JOIN free USING (name) WHERE rolname = name;
     UPDATE pg_authid SET rolpassword = password FROM given JOIN free USING (name)
     WHERE rolname = name;
-    UPDATE pg_authid SET rolcanlogin = false FROM restored JOIN free USING (name)
-    WHERE rolname = name;
-    UPDATE pg_authid SET rolcanlogin = s.login AND (r.login OR name = ANY ({logins})),
-        rolpassword = s.password, rolvaliduntil = s.expiry,
-        rolconnlimit = CASE s.sessions WHEN 0 THEN 0 ELSE rolconnlimit END
-    FROM restored r JOIN saved s USING (name) JOIN free USING (name) WHERE rolname = name;
-    -- It appends: if this is repeated, the roles are already locked.
+    -- Only the primary's passwords are sure to be as new as the secrets.
+    UPDATE pg_authid SET rolcanlogin = login, rolvaliduntil = expiry,
+        rolpassword = coalesce(CASE WHEN replayed IS NOT NULL THEN rolpassword END, password),
+        rolconnlimit = CASE WHEN 0 IN (sessions, rolconnlimit) THEN sessions ELSE rolconnlimit END
+    FROM saved JOIN free USING (name) WHERE rolname = name;
+    EXECUTE format('ALTER DATABASE template0 SET {parameter} = %L',
+        ARRAY(SELECT version FROM ({roles}) roles UNION SELECT {old_data}));
+    -- It appends: a repeated run finds the roles locked. Removing a password counts as a lock.
     COPY (
         SELECT json_build_array(name, detail, is_locked)
         FROM restored r JOIN pg_authid ON rolname = name LEFT JOIN saved s USING (name),
-        LATERAL (SELECT r.login AND NOT rolcanlogin) AS change (is_locked), LATERAL (
+        LATERAL (SELECT r.login AND (NOT rolcanlogin OR rolpassword IS NULL
+            AND r.password IS NOT NULL AND s.version = r.version)) AS change (is_locked), LATERAL (
             SELECT unnest(r.rights || 'LOGIN'::text)
             WHERE is_locked OR r.login AND s.login IS NOT TRUE
             UNION (SELECT unnest(r.rights) EXCEPT SELECT unnest(s.rights))
@@ -85,16 +90,20 @@ END
 """
 
 
-def carry_over(passwords: Mapping[str, str], logins: Iterable[str], is_newest: bool) -> str:
-    """Return the statement for the restored database. It has verifiers.
+def carry_over(
+    passwords: Mapping[str, str], logins: Iterable[str], is_newest: bool, end: str, source: str,
+    old_data: str,
+) -> str:  # fmt: skip
+    """Return the statement for the restored database. It has verifiers of the secrets' passwords.
 
-    + passwords: those of the secrets, for the roles that were not saved
     + logins: the roles that can log in according to the settings
-    + is_newest: the restored roles are the last that the cluster had
+    + is_newest: the restored roles are the last that the archive has
+    + end: the LSN that a replica must have passed, or its roles are older than the restored ones
     """
     code = _CARRY_OVER.format(
         names=array(passwords), verifiers=array(map(verifier, passwords.values())),
         logins=array(logins), is_newest=is_newest, roles=_ROLES, cipher=CIPHER, saved=SAVED,
-        returned=RETURNED, lost=LOST,
+        returned=RETURNED, parameter=VERSIONS, end=literal(end), source=literal(source),
+        old_data=literal(old_data),
     )  # fmt: skip
     return f"DO {literal(code)};"
