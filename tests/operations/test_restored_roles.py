@@ -190,7 +190,7 @@ def test_without_current_roles_only_the_secrets_are_trusted(
         assert restored.sql(query) == live.sql(query), "an undo reverts the restore's own locks"
 
 
-def test_a_replica_counts_only_if_it_has_passed_the_target(
+def test_a_replica_counts_only_if_it_has_passed_the_archive(
     live: Server, restored: Restored
 ) -> None:
     (restored.data / "standby.signal").touch()
@@ -202,6 +202,10 @@ def test_a_replica_counts_only_if_it_has_passed_the_target(
     restored.carry_over(stale, target="latest")
     assert restored.has_password("manual", "old")
     assert restored.has_password("app", SECRETS.role("app"))
+    restored.sql("ALTER ROLE app NOLOGIN")
+    stop(restored)
+    restored.carry_over(stale)
+    assert restored.sql(OPEN) == "kept", "an earlier target does not show that it is current"
 
 
 def test_the_end_of_the_archive_has_the_last_roles_of_a_lost_cluster(restored: Restored) -> None:

@@ -76,10 +76,10 @@ def carry_over(node: Node, secrets: Secrets, plan: RestorePlan) -> Commands:
     passwords = dict(zip(postgresql.SYSTEM_ROLES, system, strict=True))
     passwords |= {n: secrets.roles[n] for n in cluster.password_roles if n in secrets.roles}
     logins = [name for name, role in present(cluster.postgresql.roles).items() if role.login]
-    # The replicas of an undo or a clone are on another history than the restored data.
-    log = read(RecoveryLog, fresh=True, work_dir=work_dir(cluster)) or {}
-    end = "0/0" if plan.is_undo or plan.origin else log.get("lsn") or "FFFFFFFF/FFFFFFFF"
     is_newest = plan.target == "latest" and not (plan.origin or plan.as_of or plan.is_chosen)
+    # Only a replica that has passed the end of the archive is known to have the current roles.
+    log = read(RecoveryLog, fresh=True, work_dir=work_dir(cluster)) if is_newest else None
+    end = (log or {}).get("lsn") or "FFFFFFFF/FFFFFFFF"
     sql = roles.carry_over(passwords, logins, is_newest, end, plan.source, plan.old_data(cluster))
     server = [f"{node.platform.postgresql_bin}/postgres", "--single", "-j", "-D", plan.source]
     yield StringCommand(

@@ -49,7 +49,7 @@ BEGIN
     versions := ARRAY(SELECT version FROM saved WHERE name IS NULL);
     DELETE FROM saved WHERE name IS NULL OR replayed <= {end};
     IF NOT EXISTS (SELECT FROM saved) THEN
-        INSERT INTO saved SELECT version, name, login OR NOT {is_newest},
+        INSERT INTO saved SELECT version, name, login,
             CASE WHEN {is_newest} THEN password END, expiry, sessions, rights, {end}
         FROM restored WHERE {is_newest} OR name = ANY ({logins});
     ELSIF {source} = ANY (versions) THEN
@@ -98,7 +98,7 @@ def carry_over(
 
     + logins: the roles that can log in according to the settings
     + is_newest: the restored roles are the last that the archive has
-    + end: the LSN that a replica must have passed, or its roles are older than the restored ones
+    + end: the LSN that a replica must have passed, or its roles may be outdated
     """
     code = _CARRY_OVER.format(
         names=array(passwords), verifiers=array(map(verifier, passwords.values())),
