@@ -57,11 +57,11 @@ unit: .venv/ready $(BIN)/promtool  ## 2 min: run the quick tests, which need no 
 
 ##: Before a change lands, and before a release
 
-test-rest: unit-slow short  ## ~35 min: run what must also pass before a change lands: the next two
+test-rest: unit-slow short  ## 50 min: run what must also pass before a change lands: the next two
 
 # Many of these tests wait for PostgreSQL or pgBackRest, so there is one more worker than cores. They take
 # from milliseconds to a minute, so an idle worker takes over tests from the others.
-unit-slow: .venv/ready $(BIN)/promtool $(BIN)/prometheus-alertmanager  ## ~15 min: run the other tests that need no hosts
+unit-slow: .venv/ready $(BIN)/promtool $(BIN)/prometheus-alertmanager  ## 30 min: run the other tests that need no hosts; PGHA_THIRD=1 runs a third
 	$(BIN)/pytest -q -m slow -n $$(($$(nproc) + 1)) --dist worksteal $(WITHOUT_HOSTS)
 
 # These use a testbed of their own, so a running demo is not affected.
@@ -103,7 +103,7 @@ journey: HOSTS :=
 journey: .venv/ready  ## 5 min: deploy, check, fail over and undo an accident: the last part of `make test`
 	$(call on_containers,-m journey --junitxml=$(RESULTS)/journey.xml --exitfirst tests/e2e/short)
 
-test-oracle: .venv/ready  ## 30 min: undo generated accidents, and those in PostgreSQL's regression database
+test-oracle: .venv/ready  ## ~50 min: undo generated accidents, and those in PostgreSQL's regression database
 	$(BIN)/pytest -q -rP -n auto --cases=$(or $(PGHA_CASES),2000) --tables="$${PGHA_TABLES:-.}" tests/oracle
 
 test-matrix: .venv/ready  ## 9 min: run every command in every state of a simulated cluster

@@ -5,8 +5,11 @@ programs that a test starts have the same value.
 """
 
 import os
+import zlib
 
 import pytest
+
+from tests import shards
 
 VALUES = {
     "seed": "repeat the random choices of an earlier run",
@@ -32,6 +35,7 @@ VALUES = {
 }
 SWITCHES = {
     "keep": "test on the containers that run, not on a snapshot",
+    "third": "run the third of the tests whose turn it is, by the counter in tests/suites.toml",
     "write": "write the output of commands into the manual",
 }
 
@@ -57,3 +61,10 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     for name in map(variable, VALUES | SWITCHES):
         if value := getattr(early_config.known_args_namespace, name):
             os.environ[name] = value
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Apply --third. A test's name decides about its turn, so a new test moves no other one."""
+    if os.environ.get(variable("third")):
+        turn = shards.read().counter % 3
+        items[:] = [item for item in items if zlib.crc32(item.nodeid.encode()) % 3 == turn]
