@@ -4,7 +4,6 @@ WITH RECURSIVE parts (whole, class, id) AS (
     SELECT indrelid, 'pg_class'::regclass::oid, indexrelid FROM pg_index
     UNION ALL SELECT conrelid, tableoid, oid FROM pg_constraint WHERE contype IN ('c', 'x')
     UNION ALL SELECT contypid, tableoid, oid FROM pg_constraint WHERE contypid <> 0
-    UNION ALL SELECT stxrelid, tableoid, oid FROM pg_statistic_ext
     UNION ALL SELECT tgrelid, tableoid, oid FROM pg_trigger WHERE tgenabled IN ('A', 'R')
     UNION ALL SELECT ev_class, tableoid, oid FROM pg_rewrite WHERE ev_type = '1'
     UNION ALL SELECT oid, 'pg_class'::regclass, typrelid FROM pg_type WHERE typrelid <> 0
@@ -18,7 +17,10 @@ WITH RECURSIVE parts (whole, class, id) AS (
     AND (classid <> 'pg_rewrite'::regclass OR refobjid NOT IN (SELECT oid FROM pg_class WHERE relkind <> 'v'))
     UNION ALL SELECT inhrelid, 'pg_class'::regclass, inhparent FROM pg_inherits
 ), used (holder, kind, class, id) AS (
-    SELECT relowner, relkind::text, c.tableoid, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    -- A subscription runs no statistics, and fills no unlogged table: they count as materialized views.
+    SELECT relowner, part.* FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace, LATERAL (
+        SELECT CASE relpersistence WHEN 'u' THEN 'm' ELSE relkind::text END, c.tableoid, c.oid
+        UNION ALL SELECT 'm', tableoid, oid FROM pg_statistic_ext WHERE stxrelid = c.oid) part (kind)
     WHERE relkind IN ('r', 'p', 'm') AND nspname !~ '^(pg_|information_schema$)' AND nspname <> ALL (:'excluded_schemas')
     -- A new foreign key is checked by a query on the other table, which plans its indexes and statistics.
     UNION SELECT own.relowner, 'key', planned.* FROM pg_constraint JOIN pg_class own ON own.oid = conrelid
@@ -37,6 +39,10 @@ WITH RECURSIVE parts (whole, class, id) AS (
         UNION ALL SELECT tableoid, oid FROM pg_statistic_ext WHERE stxrelid = c.oid) planned
     WHERE relkind = 'r' AND nspname !~ '^pg_' AND nspname <> ALL (:'excluded_schemas')
     AND c.oid IN (SELECT attrelid FROM pg_attribute WHERE attgenerated = 's' AND NOT attisdropped)
+    -- The same for the tables that a switch reads and fills itself.
+    UNION SELECT c.oid, 'copy', part.* FROM pg_class c, LATERAL (
+        SELECT c.tableoid, c.oid UNION ALL SELECT tableoid, oid FROM pg_statistic_ext WHERE stxrelid = c.oid) part
+    WHERE relkind = 'r' AND (relpersistence = 'u' OR c.oid IN (SELECT unnest(extconfig) FROM pg_extension))
     UNION SELECT holder, kind, edges.class, edges.id FROM used JOIN edges ON source = used.id
 ), code (holder, kind, class, id, author) AS (
     SELECT used.*, proowner FROM used JOIN pg_proc p ON (p.tableoid, p.oid) = (class, id)
@@ -52,10 +58,10 @@ WITH RECURSIVE parts (whole, class, id) AS (
     UNION SELECT 0, 'event', p.tableoid, p.oid, proowner FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
     WHERE evtenabled <> 'D'
 )
--- The kind is that of the relation, "key" for a foreign key, "query" for a comparison, or "event" for an event
--- trigger. The last two have no holder.
-SELECT pg_describe_object(class, id, 0) AS name, rolname AS author, kind,
-    (SELECT rolname FROM pg_roles WHERE oid = holder AND kind <> 'query') AS holder,
+-- The kind is that of the relation, "key" for a foreign key, "query" for a comparison, "copy", or "event" for
+-- an event trigger. The last three have no holder.
+SELECT pg_describe_object(class, id, 0) AS name, rolname AS author, kind, holder AS relation,
+    (SELECT rolname FROM pg_roles WHERE oid = holder AND kind NOT IN ('query', 'copy')) AS holder,
     ARRAY(SELECT format('%s.%I', attrelid::regclass, attname) FROM pg_attribute
           WHERE kind = 'query' AND attrelid = holder AND attgenerated = 's' AND NOT attisdropped) AS columns,
     ARRAY(SELECT rolname FROM pg_roles WHERE pg_has_role(author, oid, 'MEMBER')) AS groups

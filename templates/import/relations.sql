@@ -1,11 +1,17 @@
--- The users' tables, materialized views and sequences. For PostgreSQL 12 and newer.
+-- The users' tables, materialized views and sequences, and those in which extensions keep users' data.
+-- For PostgreSQL 12 and newer.
 SELECT nspname AS schema, relname AS name, relkind AS kind, pg_get_userbyid(relowner) AS owner,
     ARRAY(SELECT attname FROM pg_attribute
-          WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated <> 'v' ORDER BY 1) AS columns,
-    EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped AND attgenerated = 's') AS stores_generated,
+          WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated <> 'v'
+          AND (relkind, attname) <> ('S', 'log_cnt') ORDER BY 1) AS columns,
+    ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped AND attgenerated = 's') AS generated,
+    coalesce(extname, '') AS extension,
+    coalesce(extcondition[array_position(extconfig, c.oid)], '') AS condition,
     relpersistence = 'u' AS is_unlogged,
     relispopulated AS is_populated,
     pg_has_role(relowner, 'USAGE') AS is_owned,
+    pg_has_role(relowner, CASE WHEN current_setting('server_version_num')::int < 160000 THEN 'MEMBER' ELSE 'SET' END)
+        AS can_become_owner,
     has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT') AS is_readable,
     -- Without these two, PostgreSQL refuses UPDATE and DELETE as soon as the table is published.
     relreplident = 'f' OR key.indkey IS NOT NULL AS has_key,
@@ -28,9 +34,10 @@ SELECT nspname AS schema, relname AS name, relkind AS kind, pg_get_userbyid(relo
         AS has_replica_trigger
 FROM pg_class c
 JOIN pg_namespace n ON n.oid = relnamespace
+LEFT JOIN pg_extension ON c.oid = ANY (extconfig) AND relkind IN ('r', 'S') AND extname <> ALL (:'excluded_extensions')
 LEFT JOIN pg_index key ON indrelid = c.oid AND indimmediate AND indisvalid
     AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
-WHERE relkind IN ('r', 'p', 'm', 'S') AND nspname !~ '^(pg_|information_schema$)'
-AND nspname <> ALL (:'excluded_schemas')
-AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')
+WHERE relkind IN ('r', 'p', 'm', 'S') AND nspname <> ALL (:'excluded_schemas')
+AND (extname IS NOT NULL OR nspname !~ '^(pg_|information_schema$)'
+     AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e'))
 ORDER BY c.oid

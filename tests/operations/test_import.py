@@ -190,6 +190,13 @@ def test_a_dump_has_to_read_large_objects_and_the_rows_of_extensions() -> None:
     assert extension.endswith("--exclude-extension=pg_cron")
 
 
+def test_a_dump_of_a_replica_needs_the_names_of_its_unlogged_tables() -> None:
+    found = survey(replace(ORDERS, is_unlogged=True), is_dump=True, in_recovery=True)
+    (refusal,) = obstacles.refusals(found)
+    assert "unlogged tables public.orders" in refusal
+    assert [*obstacles.refusals(replace(found, without=["public.orders"]))] == []
+
+
 def test_a_failed_copy_shows_its_first_error() -> None:
     psql = 'psql:<stdin>:9: ERROR:  22P04: missing data\nCONTEXT:  COPY orders, line 2: "private"'
     assert SessionError("", psql).message == "missing data (in the table orders)"

@@ -283,6 +283,14 @@ def test_a_constraint_cannot_hand_its_rows_to_the_superuser(sides):
         sides.begin(is_dump=True)
 
 
+def test_a_refresh_looks_for_new_code_first(sides, monkeypatch):
+    sql(sides.source, as_owner(OWNER, f"{CHECKED} CREATE VIEW v AS SELECT true AS ok"))
+    sql(sides.source, "CREATE MATERIALIZED VIEW mine AS TABLE v")
+    change = as_owner(OWNER, "CREATE OR REPLACE VIEW v AS SELECT fine(1) AS ok")
+    monkeypatch.setattr(subscription, "_wait_until_copied", lambda _: sql(sides.target, change))
+    assert refusal(sides.begin)[0].endswith("as postgres")
+
+
 def test_a_query_in_a_constraint_is_code(sides):
     check = "query_to_xml('SELECT 1', true, true, '') IS NOT NULL"
     sql(sides.source, as_owner(OWNER, f"CREATE DOMAIN d AS int CHECK ({check})"))
@@ -295,9 +303,13 @@ def test_forced_policies_and_a_second_owner_need_the_override_only_for_code(side
     sql(sides.source, "ALTER TABLE tenants OWNER TO other")
     assert sides.begin() == 0
     sides.require_equal()
+    unused = CHECKED.replace("TABLE items", "UNLOGGED TABLE cache").replace("fine", "unused")
+    unused += "CREATE TABLE t (id int PRIMARY KEY); CREATE STATISTICS s ON unused(id) FROM t"
     for server in (sides.source, sides.target):
-        sql(server, as_owner(OWNER, CHECKED))
-    assert "as other and postgres" in refusal(lambda: actions.resume(sides.primary, None))[0]
+        sql(server, as_owner(OWNER, CHECKED + unused))
+    (named,) = refusal(lambda: actions.resume(sides.primary, None))
+    assert "fine(integer)" in named
+    assert "as other and postgres" in named
 
 
 def test_a_way_back_as_the_user_of_the_import_needs_the_override_for_code(sides, capsys):
@@ -347,19 +359,16 @@ def test_generated_columns_are_compared(sides):
 @pytest.mark.parametrize(
     "code", ["INDEX ON items (id) WHERE fine(1)", "STATISTICS s ON (fine(1) AND id > 0) FROM items"]
 )
-def test_generated_columns_beside_planned_code_need_the_override(sides, code):
+def test_generated_columns_beside_planned_code_need_the_override_for_a_dump(sides, code):
     column = "ALTER TABLE items ADD twice int GENERATED ALWAYS AS (id * 2) STORED"
     sql(sides.source, as_owner(OWNER, f"{CHECKED} {column}; INSERT INTO items VALUES (1)"))
     assert sides.begin() == 0
     for server in (sides.source, sides.target):
         sql(server, as_owner(OWNER, f"CREATE {code}"))
-    for call in (sides.require_equal, sides.switch):
-        assert refusal(call)[0].startswith("public.items.twice: function public.fine(integer)")
-    sides.options.anyway = "yes"
     sides.require_equal()
     assert actions.finish(sides.primary, None, keeps=False) == 0
-    sides.options.anyway = None
-    assert "items.twice" in refusal(lambda: sides.begin(is_dump=True, preview=True))[0]
+    named = refusal(lambda: sides.begin(is_dump=True, preview=True))
+    assert named[0].startswith("public.items.twice: function public.fine(integer)")
 
 
 def test_comparing_generated_columns_plans_no_constraint(sides):
@@ -465,22 +474,28 @@ def test_a_dump_fills_the_tables_of_every_kind_of_owner(sides):
     assert sql(sides.target, "SELECT nextval('admin_id_seq')") == "2"
 
 
-def test_an_ordinary_role_named_postgres_needs_the_override_only_to_begin(sides):
-    sql(sides.source, f"{CHECKED} CREATE ROLE root SUPERUSER LOGIN PASSWORD 'x'")
+@pytest.mark.parametrize("is_dump", [False, True])
+def test_the_code_of_an_ordinary_role_named_postgres_runs_as_its_heir(sides, is_dump):
+    plant_functions(sides, """
+        CREATE SCHEMA app; CREATE TABLE app.items (id serial PRIMARY KEY CHECK (trip('check')));
+        CREATE INDEX ON app.items (id) WHERE trip('index'); INSERT INTO app.items DEFAULT VALUES;
+        CREATE MATERIALIZED VIEW total AS SELECT trip('view');
+        SELECT lo_from_bytea(7, 'x')""")  # fmt: skip
+    sql(sides.source, "CREATE ROLE root SUPERUSER LOGIN PASSWORD 'x'")
     (sides.source.data / "pg_hba.conf").write_text("local all all trust\n")
     sides.source.sql("SELECT pg_reload_conf()")
     sides.source.sql("ALTER ROLE postgres RENAME TO first", user="root")
     sides.source.sql(f"""
-        CREATE ROLE postgres LOGIN REPLICATION IN ROLE {name_of(OWNER)}, pg_create_subscription;
-        ALTER TABLE items OWNER TO postgres; ALTER FUNCTION fine OWNER TO postgres""",
+        CREATE ROLE postgres LOGIN REPLICATION IN ROLE pg_create_subscription;
+        REASSIGN OWNED BY {name_of(OWNER)} TO postgres""",
         user="root", database="shop")  # fmt: skip
-    assert refusal(sides.begin)[0].endswith("of postgres, as postgres")
-    sides.options.anyway = "yes"
-    assert sides.begin() == 0
-    sides.options.anyway = None
-    sides.require_equal()
-    sides.switch()
-    sides.switch(to_cluster=False)
+    assert sides.begin(is_dump=is_dump) == 0
+    assert sql(sides.target, "SELECT tableowner FROM pg_tables WHERE schemaname = 'app'") == "shop"
+    if not is_dump:
+        sides.switch()
+        sql(sides.target, "SET ROLE shop; SELECT lo_from_bytea(8, 'y')")
+        sides.switch(to_cluster=False)
+    assert sides.fired() == set()
 
 
 def test_the_way_back_needs_the_override_for_a_table_of_any_superuser(sides):

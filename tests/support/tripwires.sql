@@ -72,7 +72,7 @@ CREATE TYPE span AS RANGE (SUBTYPE = int, SUBTYPE_DIFF = distance);
 CREATE FUNCTION same(value int, is_same bool DEFAULT trip('default of an argument')) RETURNS int
     LANGUAGE sql IMMUTABLE RETURN CASE WHEN is_same THEN public.trip('body of a function', value) END;
 CREATE TABLE nested (id int PRIMARY KEY CHECK (same(id) = id), amounts amount[], item priced, span span);
--- Not in orders: an import refuses to compare such a column if an index of its table has code.
+-- Not in orders: import --dump refuses to compare such a column if an index of its table has code.
 ALTER TABLE nested ADD twice int GENERATED ALWAYS AS (id * trip('generated column', 2)) STORED;
 CREATE INDEX ON nested USING gist (span);
 INSERT INTO nested SELECT n, '{1}', '(1)', span(n, n + 1) FROM generate_series(1, 500) AS n;

@@ -11,6 +11,7 @@ sides through psql on the primary, so only the database hosts have to reach the 
     subscription.py    copies it and keeps following the source
     status.py          shows the lag and the differences
     switch.py          moves the writes to the other side, in either direction
+    remainder.py       copies what logical replication leaves out
     end.py             removes what the import has added to both sides
 
 Each of them reads what exists before it changes something, so the next run continues one that was

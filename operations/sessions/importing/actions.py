@@ -2,6 +2,7 @@
 
 import os
 import sys
+from collections.abc import Sequence
 from contextlib import suppress
 
 import click
@@ -92,7 +93,13 @@ def show(primary: Primary, database: str | None) -> int:
     return 0 if status.show_status(move) else DIFFERENT
 
 
-def move_writes(primary: Primary, database: str | None, to_cluster: bool, way_back: bool) -> int:
+def move_writes(
+    primary: Primary,
+    database: str | None,
+    to_cluster: bool,
+    way_back: bool,
+    without: Sequence[str] = (),
+) -> int:
     move = _take(primary, database)
     if move.state.is_dump or not primary.has_database(move.state.database):
         raise ClusterError("the copy is not complete yet", "Run `pgha import` to continue it.")
@@ -105,7 +112,7 @@ def move_writes(primary: Primary, database: str | None, to_cluster: bool, way_ba
             "Copy the database with pg_dump.",
         )
     else:
-        switch.switch(move, way_back)
+        switch.switch(move, way_back, without)
     if to_cluster:
         back = "`pgha import --back` returns to the source. " if move.is_replicating else ""
         click.echo(f"{back}`pgha import --finish` ends the import.")

@@ -34,10 +34,13 @@ class Relation:
     kind: str = "r"
     owner: str = ""
     columns: tuple[str, ...] = ()
-    stores_generated: bool = False
+    generated: tuple[str, ...] = ()
+    extension: str = ""
+    condition: str = ""
     is_unlogged: bool = False
     is_populated: bool = True
     is_owned: bool = True
+    can_become_owner: bool = True
     is_readable: bool = True
     has_key: bool = True
     has_generated_column: bool = False
@@ -50,6 +53,24 @@ class Relation:
     @property
     def sql(self) -> str:
         return f"{name_of(self.schema)}.{name_of(self.name)}"
+
+    @property
+    def rows(self) -> str:
+        """The users' rows, for a FROM."""
+        return f"ONLY {self.sql} {self.condition}\n"
+
+    @property
+    def written(self) -> list[str]:
+        """The columns that are not generated."""
+        return [name for name in self.columns if name not in self.generated]
+
+    @property
+    def to_fill(self) -> str:
+        """The table with these columns, for a COPY."""
+        return f"{self.sql} ({', '.join(map(name_of, self.written))})" if self.written else self.sql
+
+    def selected(self, columns: Iterable[str]) -> str:
+        return f"(SELECT {', '.join(map(name_of, columns))} FROM {self.rows})"
 
     @property
     def is_replicated(self) -> bool:
@@ -136,7 +157,13 @@ class Protected(TypedDict):
 
 def relations(session: Session) -> list[Relation]:
     """Return the users' relations, in the order of their creation."""
-    return [Relation(**row) for row in session.rows(query("relations"))]
+    return [Relation(**row) for row in session.rows(query("relations")) if not row["extension"]]
+
+
+def not_replicated(session: Session) -> list[Relation]:
+    """Return the unlogged tables, and the tables and sequences that extensions keep for users."""
+    found = (Relation(**row) for row in session.rows(query("relations")))
+    return [r for r in found if r.extension or (r.kind == "r" and r.is_unlogged)]
 
 
 def replicated_tables(session: Session) -> list[Relation]:

@@ -1,20 +1,21 @@
 """Compare both sides: their schemas, and the rows and a checksum of each table."""
 
 import json
+import secrets
 import shlex
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from pgha.model.sql import name_of
+from pgha.model.sql import literal, name_of
 from pgha.model.text import count, some
-from pgha.operations.sessions.importing import access, owners, replication
+from pgha.operations.sessions.importing import access, catalog, owners, replication
 from pgha.operations.sessions.importing.catalog import Relation
 from pgha.operations.sessions.importing.definitions import Schemas
 from pgha.operations.sessions.importing.move import Move, Side
 from pgha.operations.util.screen import step
 
-SNAPSHOT = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1"
+SNAPSHOT = "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1"
 # How long writes to a table wait for the follower. If this run freezes, the server ends its lock.
 HELD_SECONDS, TRIES = 1, 5
 IF_FROZEN = "SET LOCAL idle_in_transaction_session_timeout = '5s'"
@@ -52,16 +53,27 @@ def schemas(move: Move) -> tuple[Schemas, list[str]]:
         return both, [*both.differences(), *access.differences(move)]
 
 
-def checksum(table: Relation, encoding: str) -> str:
-    """Return the command of psql that prints the number of rows and their checksum.
+def checksum(table: Relation, name: str, as_utf8: bool) -> str:
+    """Return the commands with which a server computes the number of rows and their checksum."""
+    text = f"ROW({', '.join(map(name_of, table.columns))})::text"
+    if as_utf8:
+        text = f"encode(convert_to({text}, 'UTF8'), 'hex')"
+    query = (
+        f'SELECT jsonb_build_array(count(*), sum(hashtextextended({text} COLLATE "C", 0)))'
+        f" FROM {table.rows}"
+    )
+    if table.extension:  # it belongs to a superuser
+        return query
+    place = f"{name}_{secrets.token_hex(4)}"
+    return catalog.query("checksum").format(place=place, query=query, table=literal(table.sql))
 
-    A query would run code of the table's owner while it is planned, such as that of an index.
+
+def checksum_on_primary(table: Relation, encoding: str) -> str:
+    """Return the same for a server that has to send its rows. COPY plans nothing, so runs no code.
+
     But only a query returns generated columns: `owners.require_comparable` has to come first.
     """
-    columns = ", ".join(map(name_of, table.columns))
-    rows = f"{table.sql} ({columns})" if columns else table.sql
-    if table.stores_generated:
-        rows = f"(SELECT {columns} FROM ONLY {table.sql})"
+    rows = table.selected(table.columns) if table.generated or table.extension else table.to_fill
     if table == LARGE_OBJECTS:
         rows = f"(SELECT oid, sha256(lo_get(oid)) FROM {table.sql})"
     return (
@@ -74,17 +86,26 @@ class Comparison:
     """The side that has the writes, and its copy."""
 
     def __init__(self, move: Move, writer: Side, follower: Side) -> None:
-        owners.require_comparable(move, writer, follower)
+        self._sends_rows = not owners.can_query_as_owners(move)
+        if self._sends_rows:
+            owners.require_comparable(move, writer, follower)
         self.writer, self.follower = writer, follower
         self._sessions = writer.session, follower.session
         encodings = {s.value("SELECT getdatabaseencoding()") for s in self._sessions}
-        self._encoding = "UTF8" if len(encodings) > 1 else encodings.pop()
+        self._as_utf8 = len(encodings) > 1
+        self._encoding = "UTF8" if self._as_utf8 else encodings.pop()
 
-    def table(self, table: Relation, is_exact: bool = True) -> Result:
+    def table(
+        self, table: Relation, is_exact: bool = True, in_follower: Relation | None = None
+    ) -> Result:
         """Compare a table as both sessions see it now."""
         began = time.monotonic()
-        for session in self._sessions:
-            session.send(checksum(table, self._encoding))
+        for session, own in zip(self._sessions, (table, in_follower or table), strict=True):
+            session.send(
+                checksum_on_primary(own, self._encoding)
+                if self._sends_rows
+                else checksum(own, self.writer.name, self._as_utf8)
+            )
         first, second = (json.loads(session.receive()) for session in self._sessions)
         seconds = time.monotonic() - began
         return Result(table, (first[0], second[0]), first == second, is_exact, seconds)

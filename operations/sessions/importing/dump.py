@@ -24,7 +24,7 @@ def copy(move: Move) -> bool:
     if is_new:
         start.create_database(move)
     # pg_dump and the comparison see the same rows, even if the source is in use.
-    source.run(SNAPSHOT)
+    source.run(f"{SNAPSHOT}; SET TRANSACTION READ ONLY")
     owners.require_restorable(move)
     if is_new or move.copy.session.value(f"SELECT to_regnamespace('{unfinished}')"):
         with step("copy the database"):

@@ -44,8 +44,10 @@ class State:
     + source: libpq's keywords, with the password
     + name: of the publications, subscriptions, slots, triggers and sessions of this import
     + new_roles: those that the cluster did not have
+    + heir: the role that gets the objects of postgres from the start, if their code needs that
     + is_switched: the cluster has the writes. Saving this value is what decides a switch.
     + has_way_back: after the switch, the source receives the changes
+    + left_behind: the names of --without at the last switch, or for a dump. 0.6.0 has saved None.
     + is_canceled: the copy is about to be dropped
     + left_out: the entries of the source's schema that the copy does without
     + may_connect: the roles that get CONNECT again when a dump is complete
@@ -57,8 +59,10 @@ class State:
     is_dump: bool = False
     name: str = field(default_factory=lambda: IMPORT_PREFIX + secrets.token_hex(4))
     new_roles: list[str] = field(default_factory=list)
+    heir: str = ""
     is_switched: bool = False
     has_way_back: bool = False
+    left_behind: list[str] | None = None
     is_canceled: bool = False
     excluded_schemas: list[str] = field(default_factory=list)
     excluded_extensions: list[str] = field(default_factory=list)

@@ -28,6 +28,7 @@ class Survey:
     + replication_error: why the source refuses a replication connection, "" if it accepts one
     + free_bytes: on the disk of the primary
     + passwords: the roles whose password can be copied
+    + without: the tables whose rows a dump may lack
     """
 
     source: Server
@@ -39,6 +40,7 @@ class Survey:
     replication_error: str
     free_bytes: int
     passwords: Sequence[str] = ()
+    without: Sequence[str] = ()
 
     def tables(self, condition: Callable[[Relation], object]) -> str:
         return every(str(relation) for relation in self.relations if condition(relation))
@@ -59,6 +61,14 @@ def refusals(survey: Survey) -> Iterator[str]:
         )
     if survey.is_dump:
         yield from _of_a_dump(survey.source)
+        lost = survey.tables(
+            lambda r: r.kind == "r" and r.is_unlogged and str(r) not in survey.without
+        )
+        if lost and survey.source["in_recovery"]:
+            yield (
+                f"A replica lacks the rows of the unlogged tables {lost}. Connect to its primary,"
+                " or add --without NAME for each table."
+            )
     else:
         yield from _of_replication(survey)
         yield from of_tables(survey.relations)
@@ -193,7 +203,7 @@ def require_way_back(source: Server, cluster: Server) -> None:
 def not_replicated(server: Server, relations: Sequence[Relation]) -> Iterator[str]:
     """Yield the data that logical replication does not copy."""
     if server["large_objects"]:
-        yield f"{count(server['large_objects'], 'large object')}."
+        yield f"{count(server['large_objects'], 'large object')} (large-objects)."
     if unlogged := [str(r) for r in relations if r.kind == "r" and r.is_unlogged]:
         yield f"The rows of unlogged tables: {every(unlogged)}."
     if server["extension_tables"]:
@@ -227,7 +237,7 @@ def differences(survey: Survey) -> Iterator[str]:
     if source["event_triggers"]:
         yield (
             f"Event triggers also fire for the import itself: {every(source['event_triggers'])}."
-            " Disable those that write to a table, or the switch fails."
+            " Disable those that write to a table, or their tables differ and the switch fails."
         )
     if not source["can_subscribe"]:
         yield (

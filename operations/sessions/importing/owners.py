@@ -4,13 +4,15 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
+from itertools import chain, count
 from typing import Any
 
+from pgha.model.settings.types import RoleName, accepts
 from pgha.model.sql import array, literal, name_of
 from pgha.model.text import some
 from pgha.operations import guards, run
 from pgha.operations.sessions.importing import catalog, script
-from pgha.operations.sessions.importing.catalog import Relation
+from pgha.operations.sessions.importing.catalog import Relation, Server
 from pgha.operations.sessions.importing.move import NO_TEMPORARY_NAMES, Move, Side
 from pgha.operations.sessions.importing.roles import CLOSED_GROUPS
 from pgha.operations.sessions.importing.script import Entry
@@ -22,6 +24,7 @@ EVALUATED = re.compile(
     "|^(DEFAULT|TRIGGER|RULE|POLICY|FUNCTION|PROCEDURE)$"
 )
 CLOSED = re.compile(r"^REVOKE ALL ON ((?:FUNCTION|PROCEDURE) .*) FROM PUBLIC;$", re.MULTILINE)
+EVENT = re.compile(r'\s*CREATE FUNCTION (?:"[^"]*"|[^"(])*\(\) RETURNS event_trigger\n')
 Code = Mapping[str, Any]  # a row of code.sql
 WRITE = "SELECT, INSERT, UPDATE, DELETE, TRUNCATE"
 SUPERUSERS = "SELECT jsonb_agg(rolname) FROM pg_roles WHERE rolsuper"
@@ -33,6 +36,12 @@ DECLARE name text := (
     UNION ALL SELECT code.name FROM ({code}) code
     WHERE NOT {anyway} AND holder = ANY ({strong}) AND author <> ALL ({trusted}) LIMIT 1);
 BEGIN IF name IS NOT NULL THEN RAISE 'code in the database has changed % in the copy', name; END IF;
+END"""
+NO_CODE = """
+DECLARE name text := (SELECT min(name) FROM ({code}) code WHERE kind = 'copy' AND NOT {anyway}
+    AND relation = ANY ({tables}) AND author <> ALL ({trusted}) AND current_user <> ALL (groups));
+BEGIN IF name IS NOT NULL THEN RAISE '% would run with more rights than its owner has, unless you'
+    ' accept that with --anyway', name; END IF;
 END"""
 
 
@@ -84,6 +93,16 @@ def unchanged(move: Move, tables: Sequence[str]) -> Entry:
     return Entry(f"{NO_TEMPORARY_NAMES} SET standard_conforming_strings = on; DO {_escaped(body)};")
 
 
+def no_code(move: Move, tables: Sequence[Relation]) -> str:
+    """Return a statement that fails unless its session can safely read and fill some tables."""
+    body = NO_CODE.format(
+        code=catalog.query("code").replace(":'excluded_schemas'", array([])),
+        tables=array((table.sql for table in tables), "regclass"),
+        trusted=array(move.source.session.value(SUPERUSERS)), anyway=bool(run.options().anyway),
+    )  # fmt: skip
+    return f"DO {literal(body)}"
+
+
 def create_role(side: Side, tables: Sequence[Relation], attributes: str) -> str:
     """Return the SQL for a role of this import that can fill tables, with their owners' rights."""
     role, strong = role_of(side.name), powerful(side.session)
@@ -111,6 +130,35 @@ def powerful(session: Session) -> set[str]:
     return {*session.value(SUPERUSERS), *CLOSED_GROUPS}
 
 
+def strong_in_copy(move: Move) -> set[str]:
+    """Return the source's roles whose objects get a powerful owner in the cluster."""
+    return powerful(move.primary.session) - ({"postgres"} if move.state.heir else set())
+
+
+def choose_heir(move: Move, source: Server, cluster: Server, exists: bool) -> str:
+    """Return who owns the copy, if code needs that to stay an ordinary role's, as on Amazon RDS."""
+    is_ordinary = "postgres" not in move.source.session.value(SUPERUSERS)
+    if not (is_ordinary and source["owner"] == "postgres"):
+        return ""
+    if all(code["holder"] != "postgres" for code in _code(move, move.source)):
+        return ""
+    if exists and cluster["owner"] not in powerful(move.primary.session):
+        return cluster["owner"]
+    name = move.state.database[:50] if accepts(RoleName, move.state.database) else "imported"
+    names = chain([name, f"{name}_owner"], (f"{name}_owner_{n}" for n in count(2)))
+    return next(n for n in names if n not in {*source["roles"], *cluster["roles"], *CLOSED_GROUPS})
+
+
+def inherited(entry: Entry, heir: str) -> Entry:
+    """Return an entry of postgres as one of its heir. An event trigger's code needs a superuser."""
+    is_given = EVALUATED.search(entry.kind) or entry.kind in ("SCHEMA", "TYPE")
+    is_event = EVENT.match(script.HEADING.sub("", entry.sql, count=1))
+    if not (heir and entry.owner == "postgres" and is_given) or is_event:
+        return entry
+    sql = script.OWNED.sub(lambda m: f"\nALTER {m[1]} OWNER TO {name_of(heir)};\n", entry.sql)
+    return replace(entry, sql=sql, owner=heir)
+
+
 def require_safe(move: Move, side: Side, way_back: bool = False) -> None:
     """Refuse code that PostgreSQL can only run with more rights than its owner has.
 
@@ -118,13 +166,31 @@ def require_safe(move: Move, side: Side, way_back: bool = False) -> None:
     + way_back: the source is about to subscribe
     """
     appliers = _appliers(catalog.replicated_tables(side.session))
-    strong, creates = powerful(move.primary.session), side is move.source
+    creates = side is move.source
+    strong = strong_in_copy(move) if creates else powerful(move.primary.session)
     _refuse(_gains(_code(move, side), strong, appliers, creates) | at_source(move, way_back))
 
 
 def require_restorable(move: Move) -> None:
     """Refuse code that would get more rights while the cluster creates the source's schema."""
-    _refuse(_gains(_code(move, move.source), powerful(move.primary.session), set()))
+    _refuse(_gains(_code(move, move.source), strong_in_copy(move), set()))
+
+
+def require_refreshable(move: Move, side: Side) -> None:
+    """Refuse code that has come into a superuser's materialized view since the command began."""
+    views = [code for code in _code(move, side) if code["kind"] == "m"]
+    _refuse(_gains(views, {*side.session.value(SUPERUSERS)}, set()))
+
+
+def can_query_as_owners(move: Move) -> bool:
+    """Return whether both sides can run checksum.sql, and no code gets more rights through it."""
+    if move.state.is_dump:  # its source can be a replica, and its user may only read
+        return False
+    for side in (move.source, move.copy):
+        superusers = side.session.value(SUPERUSERS)
+        if any(c["kind"] == "event" or c["holder"] in superusers for c in _code(move, side)):
+            return False
+    return all(table.can_become_owner for table in catalog.relations(move.source.session))
 
 
 def require_comparable(move: Move, *sides: Side) -> None:
@@ -182,7 +248,7 @@ def _gains(
     lines = set()
     for code in found:
         holder, kind = code["holder"], code["kind"]
-        if kind in ("event", "query") or (kind == "key" and not creates):
+        if kind in ("event", "query", "copy") or (kind == "key" and not creates):
             continue
         runners = {"key": {holder}, "m": set()}.get(kind, appliers)
         if gained := ({holder} & strong) | (runners - {*code["groups"]}):

@@ -18,12 +18,14 @@ OF_THE_HOST = re.compile(r".*_preload_libraries|default_tablespace|temp_tablespa
 
 
 def create(
-    roles: Sequence[Role], existing: Collection[str], verifiers: Mapping[str, str]
+    roles: Sequence[Role], existing: Collection[str], verifiers: Mapping[str, str], heir: str = ""
 ) -> Iterator[str]:
     """Yield the statements that create the missing roles, and add all roles to their groups.
 
     + verifiers: by role, the passwords as the source stores them
     """
+    if heir and heir not in existing:
+        yield f"CREATE ROLE {name_of(heir)} LOGIN"
     for role in roles:
         name = role["name"]
         if name in existing:

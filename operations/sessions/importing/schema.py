@@ -5,6 +5,7 @@ import secrets
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 
 from pgha.model.postgres import session
 from pgha.model.secrets.scram import verifier
@@ -47,7 +48,8 @@ def of_source(move: Move, *options: str) -> list[Entry]:
     + options: of pg_dump
     """
     plain = f"{address.FOR_COPIES} -c quote_all_identifiers=off"  # as_owner.sql looks for names
-    return _read(move, "the source", address.conninfo(move.login, plain), options)
+    entries = _read(move, "the source", address.conninfo(move.login, plain), options)
+    return [owners.inherited(entry, move.state.heir) for entry in entries]
 
 
 def in_cluster(move: Move, database: str, *options: str) -> list[Entry]:
@@ -107,6 +109,8 @@ def _tables(move: Move) -> tuple[list[Relation], list[str]]:
     """Return the source's tables of ordinary owners, and the names of those of the superuser."""
     source, strong = move.source.session, owners.powerful(move.primary.session)
     tables = [table for table in catalog.relations(source) if table.kind == "r"]
+    if heir := move.state.heir:
+        tables = [replace(t, owner=heir) if t.owner == "postgres" else t for t in tables]
     own = [table.sql for table in tables if table.owner in strong]
     own += catalog.server(source)["extension_tables"]
     return [table for table in tables if table.owner not in strong], own

@@ -41,17 +41,19 @@ def announce(move: Move, is_preview: bool) -> None:
     )
     verdict = trial.Verdict({}, [])
     if not any(obstacles.of_the_schema(survey)):
+        exists = move.primary.has_database(state.database)
+        state.heir = owners.choose_heir(move, survey.source, survey.cluster, exists)
         if state.is_dump:
             owners.require_restorable(move)
+            owners.require_comparable(move, move.source)
         else:
             owners.require_safe(move, move.source)
-        owners.require_comparable(move, move.source)
         with step("try the schema"):
             verdict = trial.run(move, survey)
     show("Left out:", _left_out(state, verdict.left_out))
     if not state.is_dump:
         lost = obstacles.not_replicated(survey.source, survey.relations)
-        show("Not copied, except with --dump:", lost)
+        show("Not replicated, but copied during the switch:", lost)
     show("Take note:", obstacles.differences(survey))
     if not state.is_dump:
         show(
@@ -158,6 +160,7 @@ def _survey(move: Move) -> Survey:
         replication_error="" if state.is_dump else _replication_error(move),
         free_bytes=int(free),
         passwords=[*catalog.verifiers(move.source.session)],
+        without=state.left_behind or (),
     )
 
 
@@ -198,9 +201,11 @@ def create_database(move: Move) -> None:
         source, needed = catalog.server(move.source.session), catalog.roles(move.source.session)
         verifiers = catalog.verifiers(move.source.session)
         existing = catalog.server(session)["roles"]
-        session.run_secret(";".join(["SELECT", *roles.create(needed, existing, verifiers)]))
+        statements = roles.create(needed, existing, verifiers, state.heir)
+        session.run_secret(";".join(["SELECT", *statements]))
         database = name_of(state.database)
-        owner = name_of("postgres" if source["owner"] in RESERVED_ROLES else source["owner"])
+        heir = state.heir or "postgres"
+        owner = name_of(heir if source["owner"] in RESERVED_ROLES else source["owner"])
         if not move.primary.has_database(state.database):
             options = locales.options(locales.nearest(source["locale"]))
             session.run(f"CREATE DATABASE {database} OWNER {owner} {options}")

@@ -10,6 +10,7 @@ from pgha.operations.sessions.importing import (
     catalog,
     comparison,
     fence,
+    remainder,
     replication,
     subscription,
 )
@@ -81,4 +82,7 @@ def _show_comparison(move: Move) -> bool:
     show("Differences:", both.differences(results))
     if busy := [str(result.table) for result in comparison.undecided(results)]:
         show("Not compared, because of a long transaction or the lag:", [some(busy)])
+    show(
+        "Not compared now, but copied and compared during a switch:", remainder.listed(move.writer)
+    )
     return all(result.is_equal for result in results)

@@ -51,7 +51,7 @@ def copy(move: Move) -> None:
     _wait_until_copied(move)
     with step("analyze"):
         cluster.session.run("ANALYZE")
-    switch.refresh_views(source, cluster)
+    switch.refresh_views(move)
     click.echo(
         f"\nThe database {cluster.database} follows the source, and is read-only until the switch."
     )

@@ -15,7 +15,7 @@ from pgha.model.databases import ownership
 from pgha.model.errors import ClusterError
 from pgha.model.secrets.scram import verifier
 from pgha.model.settings.databases import RESERVED_ROLES
-from pgha.model.sql import literal, name_of
+from pgha.model.sql import name_of
 from pgha.model.text import count, every, some
 from pgha.operations.sessions.importing import (
     access,
@@ -25,6 +25,7 @@ from pgha.operations.sessions.importing import (
     fence,
     obstacles,
     owners,
+    remainder,
     replication,
     start,
 )
@@ -36,6 +37,8 @@ from pgha.operations.util.screen import confirm, show, step
 
 # While writes are stopped: the time for comparing tables again, and the limit for everything.
 COMPARE_SECONDS, STOPPED_SECONDS = 5, 60
+# The most that what logical replication leaves out may take while writes still continue.
+REMAINDER_SECONDS = 15
 LAG_SECONDS = 120
 
 
@@ -51,10 +54,11 @@ def settle(move: Move) -> None:
     replication.unpublish(move.follower)
 
 
-def switch(move: Move, way_back: bool) -> None:
+def switch(move: Move, way_back: bool, without: Sequence[str] = ()) -> None:
     """Move the writes to the follower.
 
     + way_back: the old side receives the changes afterwards
+    + without: what logical replication leaves out, and may be lost
     """
     old, new = move.writer, move.follower
     owners.require_safe(move, move.copy, way_back and new is move.copy)
@@ -62,19 +66,22 @@ def switch(move: Move, way_back: bool) -> None:
     server = catalog.server(old.session)
     if way_back and new is move.copy:
         obstacles.require_way_back(server, catalog.server(new.session))
-    lost = obstacles.not_replicated(server, catalog.relations(old.session))
-    show(f"Not copied to {new}:", lost)
+    names = [*map(str, catalog.not_replicated(old.session)), remainder.LARGE_OBJECTS]
+    if unknown := [name for name in without if name not in names]:
+        raise ClusterError(f"cannot leave {unknown[0]} behind", f"--without takes {every(names)}.")
+    show(f"Not copied to {new}:", without)
     show("Roles that cannot log in to the cluster:", _without_password(move))
     confirm(f"Writes stop for some seconds, sessions end, and {old} stays read-only")
     both = Comparison(move, old, new)
     try:
-        results = _prepare(move, both, way_back)
+        results = _prepare(move, both, way_back, without)
         stopped = time.monotonic()
-        again = _stop_and_verify(move, both, schemas, results, way_back)
+        again = _stop_and_verify(move, both, schemas, results, way_back, without)
     except BaseException:
         _undo(move)
         raise
     move.state.is_switched, move.state.has_way_back = new is move.copy, way_back
+    move.state.left_behind = [*without]
     with step(f"open {new}"):
         try:
             move.primary.save(move.state)
@@ -91,6 +98,10 @@ def switch(move: Move, way_back: bool) -> None:
         f"\n{str(new).capitalize()} has the writes now. They were stopped for {seconds:.1f} s.\n"
         f"Equal tables: all {len(results)} before that, and the {again} compared again meanwhile."
     )
+    if without:
+        click.echo(f"Left behind in {old}, and not compared: {every(without)}.")
+    else:
+        show("Copied, and equal:", remainder.listed(new))
 
 
 def _require_complete(move: Move) -> Schemas:
@@ -141,7 +152,7 @@ def _without_password(move: Move) -> Iterator[str]:
         yield f"{every(missing)}: no password yet. Add them to postgresql_roles, and deploy."
 
 
-def _prepare(move: Move, both: Comparison, way_back: bool) -> list[Result]:
+def _prepare(move: Move, both: Comparison, way_back: bool, without: Sequence[str]) -> list[Result]:
     """Do everything that takes long, or can fail, while writes continue."""
     old, new = move.writer, move.follower
     if way_back:
@@ -165,7 +176,18 @@ def _prepare(move: Move, both: Comparison, way_back: bool) -> list[Result]:
             "A long transaction or VACUUM uses them, or the lag is more than a second. Run the same"
             " command again later.",
         )
-    refresh_views(old, new)
+    with step("copy what is not replicated"):
+        began = time.monotonic()
+        remainder.copy(move, both, without, is_final=False)
+        if (seconds := time.monotonic() - began) > REMAINDER_SECONDS:
+            raise ClusterError(
+                f"cannot switch: the data that is not replicated took {seconds:.0f} s, and writes"
+                " would stop for as long",
+                "Run the same command again, which copies only what has changed. Or run ALTER TABLE"
+                " … SET LOGGED on both sides, or leave data behind with --without NAME.",
+                [*remainder.listed(old)],
+            )
+    refresh_views(move)
     if way_back:
         with step("wait for long transactions"):  # or the slot would, while writes are stopped
             replication.create_slot(new, in_cluster=False)
@@ -229,7 +251,12 @@ def _require_equal(both: Comparison, results: Sequence[Result]) -> None:
 
 
 def _stop_and_verify(
-    move: Move, both: Comparison, schemas: Schemas, results: list[Result], way_back: bool
+    move: Move,
+    both: Comparison,
+    schemas: Schemas,
+    results: list[Result],
+    way_back: bool,
+    without: Sequence[str],
 ) -> int:
     """Close the writer, and complete the follower. Returns how many tables were compared again."""
     old, new = move.writer, move.follower
@@ -246,8 +273,11 @@ def _stop_and_verify(
             again = [both.table(result.table) for result in within_time(results)]
             progress.detail = count(len(again), "table")
         _require_equal(both, again)
+        with step("copy what is not replicated again"):
+            remainder.copy(move, both, without, is_final=True)
         with step("set the sequences") as progress:
-            progress.detail = count(_copy_sequences(old, new), "sequence")
+            sequences = remainder.copy_sequences(move, catalog.relations(old.session))
+            progress.detail = count(sequences, "sequence")
         if way_back:
             # Only now: an older slot would send the old side its own changes again.
             replication.create_slot(new, in_cluster=new is move.copy)
@@ -263,30 +293,14 @@ def within_time(results: Sequence[Result]) -> Iterator[Result]:
             yield result
 
 
-def _copy_sequences(old: Side, new: Side) -> int:
-    sequences = [
-        relation.sql for relation in catalog.relations(old.session) if relation.kind == "S"
-    ]
-    for first in range(0, len(sequences), 100):
-        rows = old.session.rows(
-            " UNION ALL ".join(
-                f"SELECT {literal(name)} AS name, last_value, is_called FROM {name}"
-                for name in sequences[first : first + 100]
-            )
-        )
-        values = (
-            f"setval({literal(r['name'])}, {r['last_value']}, {r['is_called']})" for r in rows
-        )
-        new.session.run(f"SELECT {', '.join(values)}")
-    return len(sequences)
-
-
-def refresh_views(old: Side, new: Side) -> None:
+def refresh_views(move: Move) -> None:
     """Fill the materialized views, which logical replication leaves out."""
+    old, new = move.writer, move.follower
     filled = {r.sql for r in catalog.relations(old.session) if r.kind == "m" and r.is_populated}
     # In the order of their creation, each view comes after those that it reads.
     views = [relation.sql for relation in catalog.relations(new.session) if relation.sql in filled]
     if views:
+        owners.require_refreshable(move, new)
         with step("refresh materialized views"):
             for view in views:
                 _refresh(new, view)

@@ -30,9 +30,8 @@ def run(move: Move, survey: Survey) -> Verdict:
     entries = schema.of_source(move, "--schema-only")
     unwanted = {str(entry): why for entry in entries if (why := _why_unwanted(entry, survey))}
     entries = [entry for entry in entries if str(entry) not in unwanted]
-    new_roles = [
-        Entry(f"{sql};") for sql in roles.create(survey.roles, survey.cluster["roles"], {})
-    ]
+    statements = roles.create(survey.roles, survey.cluster["roles"], {}, move.state.heir)
+    new_roles = [Entry(f"{sql};") for sql in statements]
     steps = [schema.begin(entries), *new_roles, *entries, *_refreshes(entries, survey)]
     # An empty copy that exists is the better judge: pg_cron works only in the database of its name.
     with (

@@ -25,6 +25,9 @@ HEADING = "Move in"
 @click.option("--switch", is_flag=True, help="Stop writes at the source, and open the cluster.")
 @click.option("--no-way-back", is_flag=True, help="With --switch: send the source no changes.")
 @click.option("--back", is_flag=True, help="Stop writes in the cluster, and open the source again.")
+@click.option(
+    "--without", metavar="NAME", multiple=True, help="Accept the loss of this data; repeatable."
+)
 @click.option("--finish", is_flag=True, help="End the import after the switch.")
 @click.option("--cancel", is_flag=True, help="End the import before the switch, and drop the copy.")
 @options("anyway")
@@ -32,7 +35,7 @@ HEADING = "Move in"
 def import_database(
     source: str | None, database: str | None, preview: bool, dump: bool, no_way_back: bool,
     exclude_schema: tuple[str, ...], exclude_extension: tuple[str, ...], yes: bool,
-    anyway: str | None, **steps: bool,
+    without: tuple[str, ...], anyway: str | None, **steps: bool,
 ) -> None:  # fmt: skip
     """Move a database from another PostgreSQL into the cluster.
 
@@ -53,6 +56,8 @@ def import_database(
         raise click.UsageError("--preview, --dump and --exclude-… need a SOURCE.")
     if no_way_back and not steps["switch"]:
         raise click.UsageError("--no-way-back belongs to --switch.")
+    if without and not (dump or steps["switch"] or steps["back"]):
+        raise click.UsageError("--without belongs to --switch, --back and --dump.")
     login = actions.login(source) if source else None
     cluster = enter(" ".join(["import", *chosen]), not yes, anyway=anyway)
     try:
@@ -60,11 +65,14 @@ def import_database(
         if login:
             new = State(cluster.general.name, database or login["dbname"], login, dump)
             new.excluded_schemas, new.excluded_extensions = [*exclude_schema], [*exclude_extension]
+            new.left_behind = [*without]
             status = actions.begin(primary, new, preview)
         elif steps["status"]:
             status = actions.show(primary, database)
         elif steps["switch"] or steps["back"]:
-            status = actions.move_writes(primary, database, steps["switch"], not no_way_back)
+            status = actions.move_writes(
+                primary, database, steps["switch"], not no_way_back, without
+            )
         elif steps["finish"] or steps["cancel"]:
             status = actions.finish(primary, database, steps["finish"])
         else:

@@ -1,0 +1,225 @@
+"""Copy and compare what logical replication leaves out, or refuse to switch.
+
+These are large objects, and the rows of unlogged tables and of extensions' configuration tables.
+Only what differs is copied, so a pass while writes continue shortens the one after they stop.
+"""
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from pgha.model.errors import ClusterError
+from pgha.model.postgres.session import GROUPS, options
+from pgha.model.sql import array, literal, name_of
+from pgha.model.text import every
+from pgha.operations.sessions.importing import address, catalog, obstacles, owners
+from pgha.operations.sessions.importing.catalog import Relation
+from pgha.operations.sessions.importing.comparison import Comparison
+from pgha.operations.sessions.importing.move import NO_TEMPORARY_NAMES, Move, Side
+from pgha.operations.sessions.psql import Session, SessionError
+
+LARGE_OBJECTS = "large-objects"
+# As in a subscription, no foreign key is checked. Only a superuser can ask for that.
+AS_REPLICA = (
+    "SELECT set_config('session_replication_role', 'replica', true)"
+    " WHERE current_setting('is_superuser')::bool"
+)
+TRIGGERS = """
+SELECT string_agg(format('ALTER TABLE %s ENABLE %s TRIGGER %I;', tgrelid::regclass,
+    CASE tgenabled WHEN 'A' THEN 'ALWAYS' WHEN 'R' THEN 'REPLICA' END, tgname), '')
+FROM pg_trigger WHERE tgrelid = ANY ({}) AND tgenabled <> 'D' AND NOT tgisinternal
+"""
+OBJECTS = """
+SELECT oid, sha256(lo_get(oid)) AS hash, pg_get_userbyid(lomowner) AS owner,
+    obj_description(oid, 'pg_largeobject') AS comment, ARRAY(
+        SELECT jsonb_build_array(pg_get_userbyid(nullif(grantee, 0)), privilege_type, is_grantable)
+        FROM aclexplode(nullif(lomacl, '{}')) WHERE grantee <> lomowner) AS grants
+FROM pg_largeobject_metadata
+"""
+LOAD_OBJECTS = (
+    "CREATE TEMP TABLE objects (id oid, data bytea)",
+    "COPY pg_temp.objects FROM STDIN",
+    "SELECT count(lo_from_bytea(id, data)) FROM pg_temp.objects",
+)
+
+
+def listed(side: Side) -> Iterator[str]:
+    return obstacles.not_replicated(catalog.server(side.session), catalog.relations(side.session))
+
+
+def refusal(problem: str, names: Sequence[str], advice: str) -> ClusterError:
+    return ClusterError(
+        f"cannot switch without losing {every(names)}: {problem}",
+        f"{advice} To leave this data behind, add --without NAME for each name.",
+    )
+
+
+def copy(move: Move, both: Comparison, without: Sequence[str], is_final: bool) -> None:
+    """Make the follower's data equal.
+
+    + is_final: writes are stopped, so what is copied is compared again
+    """
+    tables = [t for t in catalog.not_replicated(move.writer.session) if str(t) not in without]
+    for extension in sorted({table.extension for table in tables}):
+        group = [table for table in tables if table.extension == extension]  # for foreign keys
+        if extension and not is_final:  # they are read with the rights of the sessions
+            with _naming([*map(str, group)]):
+                for side in (move.source, move.copy):
+                    side.session.run(owners.no_code(move, group))
+        if differing := _differing(move, both, group):
+            with _naming(differing):
+                copy_sequences(move, group)
+                _copy_rows(move, [table for table in group if table.kind == "r"])
+            if is_final and (differing := _differing(move, both, group)):
+                raise refusal("the rows differ after a copy", differing, "Stop what changes them.")
+    if LARGE_OBJECTS not in without:
+        with _naming([LARGE_OBJECTS]):
+            _copy_large_objects(move, is_final)
+    if not is_final:  # what has been copied now may be replaced from here on
+        move.state.left_behind = [name for name in without if _is_left_behind(move, name)]
+        move.primary.save(move.state)
+
+
+@contextmanager
+def _naming(names: Sequence[str]) -> Iterator[None]:
+    try:
+        yield
+    except SessionError as error:
+        if not error.code:
+            raise
+        raise refusal(error.problem, names, "Remove the cause, and run this again.") from None
+
+
+def _is_left_behind(move: Move, name: str) -> bool:
+    left = move.state.left_behind
+    return move.state.is_switched if left is None else name in left
+
+
+def _require_replaceable(move: Move, name: str) -> None:
+    """Refuse to overwrite data that the last switch has left behind: it exists nowhere else."""
+    if _is_left_behind(move, name):
+        problem = f"{move.follower} has other data, which the last switch did not copy"
+        raise refusal(problem, [name], "Make both sides equal, or delete that data.")
+
+
+def _differing(move: Move, both: Comparison, tables: Sequence[Relation]) -> list[str]:
+    # Each version of an extension has its own condition for the rows that belong to users.
+    theirs = {table.sql: table for table in catalog.not_replicated(move.follower.session)}
+    differing = []
+    for table in tables:
+        with _naming([str(table)]):
+            result = both.table(table, in_follower=theirs.get(table.sql))
+        if not result.is_equal:
+            differing.append(str(table))
+            if result.rows[1]:
+                _require_replaceable(move, str(table))
+    return differing
+
+
+def _copy_rows(move: Move, tables: Sequence[Relation]) -> None:
+    """Replace the rows of unlogged tables, or the users' rows in tables of extensions."""
+    session, listed = move.follower.session, [table.sql for table in tables]
+    if not tables:
+        return
+    no_code = owners.no_code(move, tables)  # after the locks, so that none is added meanwhile
+    if not tables[0].extension:
+        first = [f"ALTER TABLE {name} DISABLE TRIGGER USER" for name in listed]
+        first += [f"TRUNCATE ONLY {', ONLY '.join(listed)}", no_code, AS_REPLICA]
+        triggers = session.value(TRIGGERS.format(array(listed, "regclass"))) or ""
+        last = f"SET CONSTRAINTS ALL IMMEDIATE; {triggers}"
+    else:  # their triggers fire, as in a restore: that of pg_cron schedules the jobs
+        theirs = [table for table in catalog.not_replicated(session) if table.sql in listed]
+        first = [f"LOCK TABLE {', '.join(listed)} IN EXCLUSIVE MODE", no_code]
+        first += [f"DELETE FROM {table.rows}" for table in reversed(theirs)]
+        last = ""
+    encoding = f"(ENCODING '{move.encoding}')"
+    sources = (t.selected(t.written) if t.condition else t.to_fill for t in tables)
+    send = "".join(f"COPY {rows} TO STDOUT {encoding};\n\\echo '\\\\.'\n" for rows in sources)
+    load = [f"COPY {table.to_fill} FROM STDIN {encoding}" for table in tables]
+    _pipe(move, send, [";".join(first), *load, last])
+
+
+def _copy_large_objects(move: Move, is_final: bool) -> None:
+    old, new = move.writer.session, move.follower.session
+    writer, follower = catalog.server(old), catalog.server(new)
+
+    def role(name: str | None) -> str:
+        """Return the role in the follower. The copy's owner replaces that of the source."""
+        is_kept = name != writer["owner"] or (move.state.is_switched and name in follower["roles"])
+        return name_of(name if is_kept else follower["owner"]) if name else "PUBLIC"
+
+    def described(row: Any) -> object:
+        """Return an object without the difference between the two owners of the database."""
+        alias = {follower["owner"]: writer["owner"]}
+        owner = alias.get(row["owner"], row["owner"])
+        grants = {(alias.get(name, name), *rest) for name, *rest in row["grants"]}
+        return row["hash"], row["comment"], owner, {each for each in grants if each[0] != owner}
+
+    def compare() -> tuple[dict[int, Any], list[int], list[int]]:
+        """Return the writer's objects, those that the follower lacks, and its outdated ones."""
+        ours, theirs = ({int(r["oid"]): r for r in side.rows(OBJECTS)} for side in (old, new))
+        same = {
+            n for n in ours.keys() & theirs.keys() if described(ours[n]) == described(theirs[n])
+        }
+        return ours, sorted(ours.keys() - same), sorted(theirs.keys() - same)
+
+    objects, missing, outdated = compare()
+    if outdated:
+        _require_replaceable(move, LARGE_OBJECTS)
+        _run_each(new, [f"SELECT lo_unlink({oid})" for oid in outdated])
+    if missing:
+        chosen = f"pg_largeobject_metadata WHERE oid = ANY ({array(missing, 'oid')})"
+        _pipe(move, f"COPY (SELECT oid, lo_get(oid) FROM {chosen}) TO STDOUT", LOAD_OBJECTS)
+        statements = []
+        for oid in new.value(f"SELECT jsonb_agg(oid::int8) FROM {chosen}") or ():
+            row, name = objects[oid], f"LARGE OBJECT {oid}"
+            for grantee, privilege, is_grantable in row["grants"]:
+                option = " WITH GRANT OPTION" if is_grantable else ""
+                statements.append(f"GRANT {privilege} ON {name} TO {role(grantee)}{option}")
+            if row["comment"]:
+                statements.append(f"COMMENT ON {name} IS {literal(row['comment'])}")
+            statements.append(f"ALTER {name} OWNER TO {role(row['owner'])}")
+        _run_each(new, statements)
+    if is_final and (missing or outdated) and any(compare()[1:]):
+        raise refusal("they differ after a copy", [LARGE_OBJECTS], "Stop what changes them.")
+
+
+def _run_each(session: Session, statements: Sequence[str]) -> None:
+    """Run statements in small transactions: each one holds a lock until its commit."""
+    for first in range(0, len(statements), 500):
+        session.run(" \\; ".join(statements[first : first + 500]))
+
+
+def _pipe(move: Move, send: str, load: Sequence[str]) -> None:
+    """Give what a script prints at the writer to the statements of a transaction in the follower.
+
+    The rows stay on the primary, and psql reads none of them as a command.
+    """
+    safe = options(address.OLDEST, *GROUPS, row_security="off", client_encoding="UTF8")
+    source = address.conninfo(move.login, safe)
+    copy = f"{move.primary.conninfo(move.state.database, move.application)} client_encoding=UTF8"
+    old, new = (copy, source) if move.state.is_switched else (source, copy)
+    tools = move.primary.tools
+    psql = ("psql", "-Xqw", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=verbose")
+    first = f"{NO_TEMPORARY_NAMES} SET lock_timeout = '10s'"
+    loader = tools.command(*psql, "-1", "-d", new, *(f"-c{sql};" for sql in (first, *load)))
+    command = f"{tools.command(*psql, '-d', old)} | {loader}"
+    tools.run("the copy", command, move.password, f"{NO_TEMPORARY_NAMES} {send}")
+
+
+def copy_sequences(move: Move, relations: Sequence[Relation]) -> int:
+    """Set the sequences among some relations, and return their number."""
+    old, new = move.writer, move.follower
+    sequences = [relation.sql for relation in relations if relation.kind == "S"]
+    for first in range(0, len(sequences), 100):
+        rows = old.session.rows(
+            " UNION ALL ".join(
+                f"SELECT {literal(name)} AS name, last_value, is_called FROM {name}"
+                for name in sequences[first : first + 100]
+            )
+        )
+        values = (
+            f"setval({literal(r['name'])}, {r['last_value']}, {r['is_called']})" for r in rows
+        )
+        new.session.run(f"SELECT {', '.join(values)}")
+    return len(sequences)
