@@ -135,13 +135,14 @@ def strong_in_copy(move: Move) -> set[str]:
     return powerful(move.primary.session) - ({"postgres"} if move.state.heir else set())
 
 
-def choose_heir(move: Move, source: Server, cluster: Server, exists: bool) -> str:
+def choose_heir(move: Move, source: Server, cluster: Server) -> str:
     """Return who owns the copy, if code needs that to stay an ordinary role's, as on Amazon RDS."""
     is_ordinary = "postgres" not in move.source.session.value(SUPERUSERS)
     if not (is_ordinary and source["owner"] == "postgres"):
         return ""
     if all(code["holder"] != "postgres" for code in _code(move, move.source)):
         return ""
+    exists = move.primary.has_database(move.state.database)
     if exists and cluster["owner"] not in powerful(move.primary.session):
         return cluster["owner"]
     name = move.state.database[:50] if accepts(RoleName, move.state.database) else "imported"

@@ -41,8 +41,7 @@ def announce(move: Move, is_preview: bool) -> None:
     )
     verdict = trial.Verdict({}, [])
     if not any(obstacles.of_the_schema(survey)):
-        exists = move.primary.has_database(state.database)
-        state.heir = owners.choose_heir(move, survey.source, survey.cluster, exists)
+        state.heir = owners.choose_heir(move, survey.source, survey.cluster)
         if state.is_dump:
             owners.require_restorable(move)
             owners.require_comparable(move, move.source)
@@ -52,8 +51,7 @@ def announce(move: Move, is_preview: bool) -> None:
             verdict = trial.run(move, survey)
     show("Left out:", _left_out(state, verdict.left_out))
     if not state.is_dump:
-        lost = obstacles.not_replicated(survey.source, survey.relations)
-        show("Not replicated, but copied during the switch:", lost)
+        show("Copied during the switch:", obstacles.not_replicated(survey.source, tables))
     show("Take note:", obstacles.differences(survey))
     if not state.is_dump:
         show(
