@@ -55,6 +55,9 @@ WITH RECURSIVE parts (whole, class, id) AS (
     ) AS expressions (class, id, tree, author) USING (class, id), regexp_matches(tree, ':funcid (\d+)', 'g') call
     JOIN pg_proc p ON p.oid = call[1]::oid
     WHERE p.oid < 16384 AND (proacl IS NOT NULL OR proname ~ '_to_xml|^(ts_stat|ts_rewrite|set_config)$')
+    -- The owner of a type can add a constraint without a lock on the table that is being filled.
+    UNION SELECT used.*, typowner FROM used JOIN pg_type t ON (t.tableoid, t.oid) = (class, id)
+    WHERE kind = 'copy' AND typtype IN ('d', 'c')
     UNION SELECT 0, 'event', p.tableoid, p.oid, proowner FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
     WHERE evtenabled <> 'D'
 )

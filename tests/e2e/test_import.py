@@ -269,7 +269,8 @@ def test_the_switch_and_the_way_back_lose_no_write() -> None:
     others = "SELECT lo_get(oid), lomowner::regrole, (TABLE cache) FROM pg_largeobject_metadata"
     assert at_source(others) == in_cluster(others) != ""
     in_cluster("SET ROLE shop; SELECT lo_from_bytea(7, 'a later scan')")
-    pgha("switchover")
+    pgha("switchover")  # this empties the unlogged table
+    in_cluster("INSERT INTO cache VALUES (2)")
     on_the_way_back = client()
     with writing(on_the_way_back):
         pgha("import", "--back", "-y")
@@ -277,6 +278,7 @@ def test_the_switch_and_the_way_back_lose_no_write() -> None:
         print(f"the way back stopped writes for {on_the_way_back.longest_pause():.1f} s")
     assert (can_write(bed.OUTSIDER.address), can_write(bed.VIRTUAL_IP)) == (True, False)
     assert at_source(f"{others} ORDER BY oid") == in_cluster(f"{others} ORDER BY oid")
+    assert at_source("TABLE cache") == "2"
     assert int(at_source("SELECT nextval('unused')")) > 500  # a new primary skips some values
     assert_nothing_is_lost(application, stubborn, on_the_way_back)
 

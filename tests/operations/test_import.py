@@ -190,6 +190,14 @@ def test_a_dump_has_to_read_large_objects_and_the_rows_of_extensions() -> None:
     assert extension.endswith("--exclude-extension=pg_cron")
 
 
+def test_the_preview_names_what_the_switch_cannot_read() -> None:
+    found = survey(unreadable_large_objects=2, unreadable_extensions=["pg_cron"])
+    found = replace(found, not_replicated=[Relation("cron", "job", extension="pg_cron")])
+    notes = " ".join(obstacles.differences(found))
+    assert "need --without=large-objects, because" in notes
+    assert "need --without=cron.job, because" in notes
+
+
 def test_a_dump_of_a_replica_needs_the_names_of_its_unlogged_tables() -> None:
     found = survey(replace(ORDERS, is_unlogged=True), is_dump=True, in_recovery=True)
     (refusal,) = obstacles.refusals(found)

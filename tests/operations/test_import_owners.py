@@ -20,6 +20,7 @@ from pgha.operations.sessions.importing import (
     actions,
     comparison,
     move,
+    remainder,
     replication,
     schema,
     subscription,
@@ -50,6 +51,13 @@ CHECKED = """
 CREATE FUNCTION fine(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN true; END';
 CREATE TABLE items (id int PRIMARY KEY CHECK (fine(id)));
 """
+JOB = """
+CREATE EXTENSION seg; CREATE SCHEMA cron; GRANT USAGE ON SCHEMA cron TO PUBLIC;
+CREATE TABLE cron.job (jobid, username) AS VALUES (1, 'postgres'), (2, 'other');
+ALTER EXTENSION seg ADD TABLE cron.job; GRANT SELECT ON cron.job TO PUBLIC;
+UPDATE pg_extension SET extconfig = '{cron.job}'::regclass[], extcondition = '{""}'
+WHERE extname = 'seg'
+"""
 
 
 @dataclass
@@ -59,10 +67,11 @@ class Sides:
     primary: Primary
     options: SimpleNamespace
 
-    def begin(self, user="postgres", is_dump=False, preview=False):
+    def begin(self, user="postgres", is_dump=False, preview=False, without=()):
         login = {"host": str(self.source.home), "port": str(self.source.port), "user": user}
         login |= {"dbname": "shop", "password": "x", "sslmode": "disable"}
-        return actions.begin(self.primary, State("pgha", "shop", login, is_dump), preview)
+        state = State("pgha", "shop", login, is_dump, left_behind=[*without])
+        return actions.begin(self.primary, state, preview)
 
     def switch(self, to_cluster=True, way_back=True):
         assert actions.move_writes(self.primary, None, to_cluster, way_back) == 0
@@ -211,7 +220,10 @@ def test_an_interrupted_dump_is_closed_until_it_is_completed(sides, monkeypatch)
         with pytest.raises(StopIteration):
             sides.begin(is_dump=True)
     assert sql(sides.target, f"TABLE items; {clients}").split() == ["1", "0"]
+    owner = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = 'shop'"
+    assert sql(sides.target, owner) == "postgres"  # an owner could grant CONNECT
     assert actions.resume(sides.primary, None) == 0
+    assert sql(sides.target, owner) == OWNER
     assert sql(sides.target, "TABLE items; SELECT FROM pg_namespace WHERE nspname ~ 'pgha'") == "1"
     assert sql(sides.target, clients) == "3"
     assert "early=CTc" in sql(sides.target, "SELECT datacl FROM pg_database")
@@ -497,6 +509,12 @@ def test_the_code_of_an_ordinary_role_named_postgres_runs_as_its_heir(sides, is_
         CREATE ROLE postgres LOGIN REPLICATION IN ROLE pg_create_subscription;
         REASSIGN OWNED BY {name_of(OWNER)} TO postgres""",
         user="root", database="shop")  # fmt: skip
+    if is_dump:
+        sides.source.sql(JOB, user="root", database="shop")
+        assert refusal(lambda: sides.begin(is_dump=True)) == ["cron.job 1 of postgres, as postgres"]
+        sides.source.sql("DROP EXTENSION seg; DROP SCHEMA cron", user="root", database="shop")
+        with pytest.raises(ClusterError, match=r"cannot leave app\.items behind"):
+            sides.begin(is_dump=True, without=["app.items"])
     assert sides.begin(is_dump=is_dump) == 0
     assert sql(sides.target, "SELECT tableowner FROM pg_tables WHERE schemaname = 'app'") == "shop"
     if not is_dump:
@@ -525,12 +543,14 @@ UPDATE pg_extension SET extconfig = '{{config,config_id_seq}}'::regclass[],
 GRANT ALL ON config, config_id_seq TO admin;
 """
 DATA = r"""
+CREATE UNLOGGED TABLE parts (id int);
 CREATE UNLOGGED TABLE "a ""cache" (id int PRIMARY KEY, line text,
     twice int GENERATED ALWAYS AS (id * 2) STORED);
-CREATE UNLOGGED TABLE parts (id int REFERENCES "a ""cache");
+ALTER TABLE parts ADD FOREIGN KEY (id) REFERENCES "a ""cache";
 INSERT INTO "a ""cache" VALUES (1, '\.'), (2, E'ä\n'); INSERT INTO parts VALUES (1);
 CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';
 CREATE TRIGGER refuse BEFORE INSERT ON parts EXECUTE FUNCTION refuse();
+ALTER TABLE parts ENABLE ALWAYS TRIGGER refuse;
 SELECT lo_from_bytea(7, 'x'), lo_from_bytea(8, ''); COMMENT ON LARGE OBJECT 7 IS 'it''s';
 GRANT SELECT ON LARGE OBJECT 7 TO PUBLIC; GRANT UPDATE ON LARGE OBJECT 7 TO other WITH GRANT OPTION;
 """
@@ -543,7 +563,7 @@ FROM pg_largeobject_metadata ORDER BY 1
 """
 
 
-def test_both_directions_copy_everything_but_what_is_named(sides, monkeypatch):
+def test_both_directions_copy_everything_but_what_is_named(sides, monkeypatch, capsys):
     source, target = sides.source, sides.target
     admin = f"CREATE ROLE admin LOGIN REPLICATION PASSWORD 'x' IN ROLE {name_of(OWNER)}"
     sql(source, f"{admin}, pg_create_subscription; {as_owner(OWNER, CHECKED + DATA)}")
@@ -552,25 +572,52 @@ def test_both_directions_copy_everything_but_what_is_named(sides, monkeypatch):
     sql(target, EXTENSION.format(-2))
     monkeypatch.delattr(comparison, "checksum_on_primary")  # no rows travel for a comparison
 
+    with pytest.raises(ClusterError, match=r"losing public\.config and public\.config_id_seq"):
+        sides.switch()
+    sql(target, "INSERT INTO config (own) VALUES (true), (true)")
     with monkeypatch.context() as patch:
         patch.setattr(switch, "REMAINDER_SECONDS", 0)
         with pytest.raises(ClusterError, match="writes would stop for as long"):
             sides.switch()
-    sql(source, "SELECT lo_put(7, 1, 'y'); DELETE FROM parts")
+    sql(source, "SELECT lo_put(7, 1, 'y'); UPDATE parts SET id = 2")
     sides.switch()
     assert sql(target, CONTENT) == sql(source, CONTENT)
     assert sql(target, "SELECT id FROM config WHERE NOT own") == "-2"
 
     changes = """INSERT INTO "a ""cache" VALUES (3); SELECT lo_unlink(8), lo_from_bytea(9, 'z')"""
-    sql(target, f"DELETE FROM config WHERE id = 1; {as_owner(OWNER, changes)}")
+    sql(target, as_owner(OWNER, changes))
+    sql(source, "SELECT lo_put(7, 0, 'late')")
+    for step in (lambda: sides.switch(False), lambda: actions.finish(sides.primary, None, True)):
+        with pytest.raises(ClusterError, match="they have changed in the source since the switch"):
+            step()
+    capsys.readouterr()
     assert actions.move_writes(sides.primary, None, False, True, ["large-objects"]) == 0
+    equal = capsys.readouterr().out.partition("Also equal:")[2]
+    assert ("public.parts" in equal, "large object" in equal) == (True, False)
     assert sql(source, 'SELECT count(*), lo_get(8) FROM "a ""cache"') == r"3|\x"
-    assert sql(source, "SELECT id FROM config WHERE own") == "2"
     with pytest.raises(ClusterError, match="losing large-objects: the cluster has other data"):
         sides.switch()
 
-    for server in (source, target):
-        sql(server, "ALTER TABLE parts ADD CHECK (fine(id))")
-    sql(source, """INSERT INTO "a ""cache" VALUES (4)""")
-    with pytest.raises(ClusterError, match=r"fine\(integer\) would run with more rights"):
+
+def test_unlogged_tables_are_never_filled_with_the_rights_of_the_superuser(sides, monkeypatch):
+    plant_functions(sides, f"""{CHECKED} CREATE DOMAIN plain AS int;
+        CREATE UNLOGGED TABLE cache (id plain); INSERT INTO cache VALUES (1);
+        ALTER TABLE cache ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")  # fmt: skip
+    sql(sides.source, "CREATE UNLOGGED TABLE mine AS SELECT 1 AS id")
+    assert sides.begin() == 0
+
+    def pipe(*arguments, original=remainder._pipe):
+        sql(sides.target, "ALTER DOMAIN plain ADD CONSTRAINT late CHECK (trip('late')) NOT VALID")
+        original(*arguments)
+        sql(sides.target, "ALTER DOMAIN plain DROP CONSTRAINT late")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(remainder, "_pipe", pipe)
         sides.switch()
+    assert sql(sides.target, "TABLE cache UNION ALL TABLE mine").split() == ["1", "1"]
+    assert (sides.fired(), "filler" in leftovers(sides.target)) == (set(), False)
+    sql(sides.target, "INSERT INTO cache VALUES (2)")
+    with pytest.raises(ClusterError, match=r"type public\.plain would run with more rights"):
+        sides.switch(to_cluster=False)
+    sql(sides.source, "SELECT lo_create(7)")
+    assert actions.finish(sides.primary, None, True, ["large-objects"]) == 0

@@ -119,11 +119,14 @@ def move_writes(
     return 0
 
 
-def finish(primary: Primary, database: str | None, keeps: bool) -> int:
+def finish(primary: Primary, database: str | None, keeps: bool, without: Sequence[str] = ()) -> int:
     """End an import, and keep or drop the copy."""
     name = _find(primary, database).database
     primary.lock(name)
-    (end.finish if keeps else end.cancel)(_open(primary, name))
+    if keeps:
+        end.finish(_open(primary, name), without)
+    else:
+        end.cancel(_open(primary, name))
     return 0
 
 

@@ -72,12 +72,18 @@ def _close(move: Move) -> str:
     """Keep all clients out of the copy, and return the SQL that lets them in again.
 
     Rows are committed before the last transaction enables row security and creates the triggers.
+    An owner could grant itself CONNECT again, so postgres takes its place and its privileges.
     """
-    state, copy = move.state, catalog.server(move.copy.session)
+    state, give = move.state, f"ALTER DATABASE {name_of(move.state.database)} OWNER TO"
+    state.owner = state.owner or catalog.server(move.copy.session)["owner"]
+    move.primary.save(state)
+    move.primary.session.run(f"{give} postgres")
+    copy = catalog.server(move.copy.session)
     now = {role or "public" for role, privilege in copy["privileges"] if privilege == "CONNECT"}
     now = {role for role in now if not role.startswith(IMPORT_PREFIX)}
     state.may_connect = sorted({*state.may_connect, *now} & {"public", *copy["roles"]})
     move.primary.save(state)
     clients.keep_out(move.copy.session, state.database, now)
     connect = f"CONNECT ON DATABASE {name_of(state.database)}"
-    return "".join(f"GRANT {connect} TO {name_of(role)};" for role in state.may_connect)
+    grants = "".join(f"GRANT {connect} TO {name_of(role)};" for role in state.may_connect)
+    return f"{grants} {give} {name_of(state.owner)};"

@@ -1,17 +1,26 @@
 """End an import: remove what it has added to both sides, and its copy of the source's password."""
 
+from collections.abc import Sequence
+
 import click
 
 from pgha.model.errors import ClusterError
 from pgha.model.sql import name_of
-from pgha.operations.sessions.importing import fence, owners, replication, schema
+from pgha.operations.sessions.importing import (
+    fence,
+    obstacles,
+    owners,
+    remainder,
+    replication,
+    schema,
+)
 from pgha.operations.sessions.importing.move import END_FORMER, EXEMPTIONS, Move
 from pgha.operations.sessions.psql import SessionError
 from pgha.operations.util import manual
 from pgha.operations.util.screen import confirm, step
 
 
-def finish(move: Move) -> None:
+def finish(move: Move, without: Sequence[str]) -> None:
     """Keep the database in the cluster, and give up the way back."""
     state, cluster = move.state, move.copy
     if not state.is_switched:
@@ -19,7 +28,10 @@ def finish(move: Move) -> None:
             "cannot finish the import: the source still has the writes",
             "Run `pgha import --switch` first. --cancel ends the import and drops the copy.",
         )
+    obstacles.require_known(without, [obstacles.LARGE_OBJECTS])
     has_source = _has_source(move)
+    if has_source and not without:
+        remainder.require_no_late_writes(move)
     confirm("The source receives no more changes, so there is no way back afterwards")
     state.has_way_back = False
     move.primary.save(state)
@@ -94,7 +106,7 @@ def _clean_source(move: Move) -> None:
 
 def _forget(move: Move) -> None:
     name, session = move.state.name, move.primary.session
-    for role in (name, owners.role_of(name)):
+    for role in (name, owners.role_of(name), owners.filler_of(name)):
         owners.drop_role(session, role)
     session.run(schema.DROP_ABANDONED)
     move.primary.forget(move.state)

@@ -48,9 +48,11 @@ class State:
     + is_switched: the cluster has the writes. Saving this value is what decides a switch.
     + has_way_back: after the switch, the source receives the changes
     + left_behind: the names of --without at the last switch, or for a dump. 0.6.0 has saved None.
+    + large_objects: their checksum on the side that the last switch has closed, or ""
     + is_canceled: the copy is about to be dropped
     + left_out: the entries of the source's schema that the copy does without
     + may_connect: the roles that get CONNECT again when a dump is complete
+    + owner: the role that gets the database back then
     """
 
     cluster: str
@@ -63,11 +65,13 @@ class State:
     is_switched: bool = False
     has_way_back: bool = False
     left_behind: list[str] | None = None
+    large_objects: str = ""
     is_canceled: bool = False
     excluded_schemas: list[str] = field(default_factory=list)
     excluded_extensions: list[str] = field(default_factory=list)
     left_out: list[str] = field(default_factory=list)
     may_connect: list[str] = field(default_factory=list)
+    owner: str = ""
 
 
 class Side:

@@ -15,6 +15,7 @@ from pgha.operations.sessions.importing.catalog import Locale, Relation, Role, S
 # One for the changes, and one for each of the two tables that PostgreSQL copies at a time.
 NEEDED_SLOTS = 3
 NEEDED_WORKERS = 2  # in the cluster: one for the changes, and at least one for the tables
+LARGE_OBJECTS = "large-objects"  # their name for --without
 OR_DUMP = "Or use --dump."
 NO_WAY_BACK = "To switch without a way back, add --no-way-back."
 
@@ -29,6 +30,7 @@ class Survey:
     + free_bytes: on the disk of the primary
     + passwords: the roles whose password can be copied
     + without: the tables whose rows a dump may lack
+    + not_replicated: the unlogged tables, and the tables and sequences of extensions
     """
 
     source: Server
@@ -41,6 +43,7 @@ class Survey:
     free_bytes: int
     passwords: Sequence[str] = ()
     without: Sequence[str] = ()
+    not_replicated: Sequence[Relation] = ()
 
     def tables(self, condition: Callable[[Relation], object]) -> str:
         return every(str(relation) for relation in self.relations if condition(relation))
@@ -60,7 +63,7 @@ def refusals(survey: Survey) -> Iterator[str]:
             ' "Clean up by hand" in docs/moving-in.md.'
         )
     if survey.is_dump:
-        yield from _of_a_dump(survey.source)
+        yield from (line for line, _ in _unreadable(survey))
         lost = survey.tables(
             lambda r: r.kind == "r" and r.is_unlogged and str(r) not in survey.without
         )
@@ -119,14 +122,18 @@ def of_the_schema(survey: Survey) -> Iterator[str]:
         )
 
 
-def _of_a_dump(source: Server) -> Iterator[str]:
+def _unreadable(survey: Survey) -> Iterator[tuple[str, list[str]]]:
+    """Yield the other data that the user cannot read, with its names for --without."""
+    source = survey.source
     if number := source["unreadable_large_objects"]:
-        yield f"{source['user']} cannot read {count(number, 'large object')}. Use their owner."
+        line = f"{source['user']} cannot read {count(number, 'large object')}. Use their owner."
+        yield line, [LARGE_OBJECTS]
     for name in source["unreadable_extensions"]:
-        yield (
+        line = (
             f"{source['user']} cannot read all rows of the extension {name}. Use a role that can,"
             f" or add --exclude-extension={shlex.quote(name)}"
         )
+        yield line, [str(r) for r in survey.not_replicated if r.extension == name]
 
 
 def _of_replication(survey: Survey) -> Iterator[str]:
@@ -200,14 +207,23 @@ def require_way_back(source: Server, cluster: Server) -> None:
         )
 
 
-def not_replicated(server: Server, relations: Sequence[Relation]) -> Iterator[str]:
+def require_known(without: Sequence[str], names: Sequence[str]) -> None:
+    if unknown := [name for name in without if name not in names]:
+        hint = f"Here, --without takes {every(names) or 'no name'}."
+        raise ClusterError(f"cannot leave {unknown[0]} behind", hint)
+
+
+def not_replicated(
+    server: Server, relations: Sequence[Relation], without: Sequence[str] = ()
+) -> Iterator[str]:
     """Yield the data that logical replication does not copy."""
-    if server["large_objects"]:
-        yield f"{count(server['large_objects'], 'large object')} (large-objects)."
-    if unlogged := [str(r) for r in relations if r.kind == "r" and r.is_unlogged]:
+    relations = [relation for relation in relations if str(relation) not in without]
+    if server["large_objects"] and LARGE_OBJECTS not in without:
+        yield f"{count(server['large_objects'], 'large object')} ({LARGE_OBJECTS})."
+    if unlogged := [str(r) for r in relations if r.is_unlogged and not r.extension]:
         yield f"The rows of unlogged tables: {every(unlogged)}."
-    if server["extension_tables"]:
-        yield f"Your own rows in tables of extensions: {every(server['extension_tables'])}."
+    if kept := [str(r) for r in relations if r.extension]:
+        yield f"Your own data in extensions, which is only compared: {every(kept)}."
 
 
 def differences(survey: Survey) -> Iterator[str]:
@@ -225,6 +241,9 @@ def differences(survey: Survey) -> Iterator[str]:
         yield "The connection to the source is not encrypted."
     if survey.is_dump:
         return
+    for line, names in _unreadable(survey):
+        options = " ".join(f"--without={shlex.quote(name)}" for name in names)
+        yield f"The switch will need {options}, because {line}"
     if tables := survey.tables(lambda r: r.is_replicated and r.is_insert_only):
         yield (
             f"An UPDATE or DELETE in these tables would stop the import: {tables}. REPLICA IDENTITY"

@@ -1,12 +1,14 @@
 """Run the code in a database with no more rights than its owner has, or refuse."""
 
 import re
+import secrets
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
 from itertools import chain, count
 from typing import Any
 
+from pgha.model.secrets.scram import verifier
 from pgha.model.settings.types import RoleName, accepts
 from pgha.model.sql import array, literal, name_of
 from pgha.model.text import some
@@ -40,8 +42,8 @@ END"""
 NO_CODE = """
 DECLARE name text := (SELECT min(name) FROM ({code}) code WHERE kind = 'copy' AND NOT {anyway}
     AND relation = ANY ({tables}) AND author <> ALL ({trusted}) AND current_user <> ALL (groups));
-BEGIN IF name IS NOT NULL THEN RAISE '% would run with more rights than its owner has, unless you'
-    ' accept that with --anyway', name; END IF;
+BEGIN IF name IS NOT NULL THEN RAISE 'code in % would run with more rights than its owner has,'
+    ' unless you accept that with --anyway', name; END IF;
 END"""
 
 
@@ -103,9 +105,9 @@ def no_code(move: Move, tables: Sequence[Relation]) -> str:
     return f"DO {literal(body)}"
 
 
-def create_role(side: Side, tables: Sequence[Relation], attributes: str) -> str:
+def create_role(side: Side, role: str, tables: Sequence[Relation], attributes: str) -> str:
     """Return the SQL for a role of this import that can fill tables, with their owners' rights."""
-    role, strong = role_of(side.name), powerful(side.session)
+    strong = powerful(side.session)
     exists = side.session.value(f"SELECT to_regrole('{role}')")
     granted = {f"CONNECT ON DATABASE {name_of(side.database)}"}
     aliases = {"pg_database_owner": catalog.server(side.session)["owner"]}  # it can have no members
@@ -118,6 +120,19 @@ def create_role(side: Side, tables: Sequence[Relation], attributes: str) -> str:
 
 def role_of(name: str) -> str:
     return f"{name}_owner"
+
+
+def filler_of(name: str) -> str:
+    return f"{name}_filler"
+
+
+def create_filler(side: Side, tables: Sequence[Relation], attributes: str = "") -> str:
+    """Create a login with the rights of an owner, which may have no password. Return its own."""
+    role, password = filler_of(side.name), secrets.token_hex()
+    drop_role(side.session, role)
+    attributes += f" PASSWORD '{verifier(password)}'"
+    side.session.run_secret(create_role(side, role, tables, attributes))
+    return password
 
 
 def drop_role(session: Session, name: str) -> None:
@@ -174,7 +189,17 @@ def require_safe(move: Move, side: Side, way_back: bool = False) -> None:
 
 def require_restorable(move: Move) -> None:
     """Refuse code that would get more rights while the cluster creates the source's schema."""
-    _refuse(_gains(_code(move, move.source), strong_in_copy(move), set()))
+    _refuse(_gains(_code(move, move.source), strong_in_copy(move), set()) | _jobs(move))
+
+
+def _jobs(move: Move) -> set[str]:
+    """Return a line for each job of pg_cron whose role is powerful only in the cluster."""
+    source, server = move.source.session, catalog.server(move.source.session)
+    if "cron.job" not in server["extension_tables"] or server["unreadable_extensions"]:
+        return set()  # a dump refuses what it cannot read
+    raised = powerful(move.primary.session) - {*source.value(SUPERUSERS)}
+    jobs = source.rows("SELECT 'cron.job ' || jobid AS name, username AS author FROM cron.job")
+    return {_line(job, {job["author"]}) for job in jobs if job["author"] in raised}
 
 
 def require_refreshable(move: Move, side: Side) -> None:

@@ -1,24 +1,26 @@
 """Copy and compare what logical replication leaves out, or refuse to switch.
 
-These are large objects, and the rows of unlogged tables and of extensions' configuration tables.
-Only what differs is copied, so a pass while writes continue shortens the one after they stop.
+These are large objects and the rows of unlogged tables. Only what differs is copied, so a pass
+while writes continue shortens the one after they stop. Users' rows in tables of extensions are only
+compared: they can mean anything, such as a job that the superuser runs at once.
 """
 
-from collections.abc import Iterator, Sequence
+import hashlib
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
 from pgha.model.errors import ClusterError
-from pgha.model.postgres.session import GROUPS, options
+from pgha.model.postgres.session import GROUPS, conninfo, options
 from pgha.model.sql import array, literal, name_of
 from pgha.model.text import every
 from pgha.operations.sessions.importing import address, catalog, obstacles, owners
 from pgha.operations.sessions.importing.catalog import Relation
 from pgha.operations.sessions.importing.comparison import Comparison
 from pgha.operations.sessions.importing.move import NO_TEMPORARY_NAMES, Move, Side
+from pgha.operations.sessions.importing.obstacles import LARGE_OBJECTS
 from pgha.operations.sessions.psql import Session, SessionError
 
-LARGE_OBJECTS = "large-objects"
 # As in a subscription, no foreign key is checked. Only a superuser can ask for that.
 AS_REPLICA = (
     "SELECT set_config('session_replication_role', 'replica', true)"
@@ -28,6 +30,14 @@ TRIGGERS = """
 SELECT string_agg(format('ALTER TABLE %s ENABLE %s TRIGGER %I;', tgrelid::regclass,
     CASE tgenabled WHEN 'A' THEN 'ALWAYS' WHEN 'R' THEN 'REPLICA' END, tgname), '')
 FROM pg_trigger WHERE tgrelid = ANY ({}) AND tgenabled <> 'D' AND NOT tgisinternal
+"""
+# The position of each table in a list. A table reaches more tables than any that it refers to.
+REFERENCED_FIRST = """
+WITH RECURSIVE reached (other, position) AS (
+    SELECT * FROM unnest({}::oid[]) WITH ORDINALITY
+    UNION SELECT confrelid, position FROM reached JOIN pg_constraint ON conrelid = other
+    WHERE contype = 'f')
+SELECT position FROM reached GROUP BY position ORDER BY count(*), position
 """
 OBJECTS = """
 SELECT oid, sha256(lo_get(oid)) AS hash, pg_get_userbyid(lomowner) AS owner,
@@ -43,13 +53,14 @@ LOAD_OBJECTS = (
 )
 
 
-def listed(side: Side) -> Iterator[str]:
-    return obstacles.not_replicated(catalog.server(side.session), catalog.relations(side.session))
+def listed(side: Side, without: Sequence[str] = ()) -> Iterator[str]:
+    server, tables = catalog.server(side.session), catalog.not_replicated(side.session)
+    return obstacles.not_replicated(server, tables, without)
 
 
 def refusal(problem: str, names: Sequence[str], advice: str) -> ClusterError:
     return ClusterError(
-        f"cannot switch without losing {every(names)}: {problem}",
+        f"cannot continue without losing {every(names)}: {problem}",
         f"{advice} To leave this data behind, add --without NAME for each name.",
     )
 
@@ -60,21 +71,27 @@ def copy(move: Move, both: Comparison, without: Sequence[str], is_final: bool) -
     + is_final: writes are stopped, so what is copied is compared again
     """
     tables = [t for t in catalog.not_replicated(move.writer.session) if str(t) not in without]
-    for extension in sorted({table.extension for table in tables}):
-        group = [table for table in tables if table.extension == extension]  # for foreign keys
-        if extension and not is_final:  # they are read with the rights of the sessions
-            with _naming([*map(str, group)]):
-                for side in (move.source, move.copy):
-                    side.session.run(owners.no_code(move, group))
-        if differing := _differing(move, both, group):
-            with _naming(differing):
-                copy_sequences(move, group)
-                _copy_rows(move, [table for table in group if table.kind == "r"])
-            if is_final and (differing := _differing(move, both, group)):
-                raise refusal("the rows differ after a copy", differing, "Stop what changes them.")
+    if kept := [table for table in tables if table.extension]:
+        with _naming([*map(str, kept)]):  # they are read with the rights of the sessions
+            for side in (move.source, move.copy):
+                side.session.run(owners.no_code(move, kept))
+        if differing := _differing(move, both, kept):
+            raise refusal(
+                "the data of extensions differs, and is not copied", differing,
+                f"Copy your rows to {move.follower} with pg_dump --data-only --table. Leave the"
+                " jobs of pg_cron behind, and schedule them again after the switch.",
+            )  # fmt: skip
+    unlogged = [table for table in tables if not table.extension]
+    if differing := _differing(move, both, unlogged):
+        with _naming(differing):
+            _copy_tables(move, unlogged)  # all of them, for their foreign keys
+        if is_final and (differing := _differing(move, both, unlogged)):
+            raise refusal("the rows differ after a copy", differing, "Stop what changes them.")
     if LARGE_OBJECTS not in without:
         with _naming([LARGE_OBJECTS]):
             _copy_large_objects(move, is_final)
+    elif is_final:
+        move.state.large_objects = ""
     if not is_final:  # what has been copied now may be replaced from here on
         move.state.left_behind = [name for name in without if _is_left_behind(move, name)]
         move.primary.save(move.state)
@@ -111,32 +128,65 @@ def _differing(move: Move, both: Comparison, tables: Sequence[Relation]) -> list
             result = both.table(table, in_follower=theirs.get(table.sql))
         if not result.is_equal:
             differing.append(str(table))
-            if result.rows[1]:
+            if result.rows[1] and not table.extension:
                 _require_replaceable(move, str(table))
     return differing
 
 
-def _copy_rows(move: Move, tables: Sequence[Relation]) -> None:
-    """Replace the rows of unlogged tables, or the users' rows in tables of extensions."""
+def _copy_tables(move: Move, tables: Sequence[Relation]) -> None:
+    """Replace the rows of unlogged tables: in the cluster, with the rights of their owners."""
     session, listed = move.follower.session, [table.sql for table in tables]
-    if not tables:
+    if move.state.is_switched:  # the source may accept no other login than that of the import
+        order = session.rows(REFERENCED_FIRST.format(array(listed, "regclass")))
+        _copy_rows(move, [tables[row["position"] - 1] for row in order])
         return
-    no_code = owners.no_code(move, tables)  # after the locks, so that none is added meanwhile
-    if not tables[0].extension:
-        first = [f"ALTER TABLE {name} DISABLE TRIGGER USER" for name in listed]
-        first += [f"TRUNCATE ONLY {', ONLY '.join(listed)}", no_code, AS_REPLICA]
-        triggers = session.value(TRIGGERS.format(array(listed, "regclass"))) or ""
-        last = f"SET CONSTRAINTS ALL IMMEDIATE; {triggers}"
-    else:  # their triggers fire, as in a restore: that of pg_cron schedules the jobs
-        theirs = [table for table in catalog.not_replicated(session) if table.sql in listed]
-        first = [f"LOCK TABLE {', '.join(listed)} IN EXCLUSIVE MODE", no_code]
-        first += [f"DELETE FROM {table.rows}" for table in reversed(theirs)]
-        last = ""
+    role, copies = owners.filler_of(move.state.name), catalog.not_replicated(session)
+    for owner in sorted({table.owner for table in copies if table.sql in listed}):
+        own = [table for table in copies if table.sql in listed and table.owner == owner]
+        bypasses = owner == "postgres" or any(table.forces_policies for table in own)
+        password = owners.create_filler(move.copy, own, "BYPASSRLS" if bypasses else "")
+        session.run(f"ALTER ROLE {role} SET session_replication_role = replica")
+        _copy_rows(move, own, password)
+    owners.drop_role(session, role)
+
+
+def _copy_rows(move: Move, tables: Sequence[Relation], password: str = "") -> None:
+    """Empty and fill tables in one transaction, without their triggers.
+
+    + password: of the role that fills them in the cluster. Only replica triggers fire for it.
+    """
+    silent = [table.sql for table in tables if table.has_replica_trigger or not password]
+    first = [f"ALTER TABLE {name} DISABLE TRIGGER USER" for name in silent]
+    first.append(f"TRUNCATE ONLY {', ONLY '.join(table.sql for table in tables)}")
+    if not password:  # after the locks, so that no code is added meanwhile
+        first += [owners.no_code(move, tables), AS_REPLICA]
+    triggers = move.follower.session.value(TRIGGERS.format(array(silent, "regclass"))) or ""
     encoding = f"(ENCODING '{move.encoding}')"
-    sources = (t.selected(t.written) if t.condition else t.to_fill for t in tables)
-    send = "".join(f"COPY {rows} TO STDOUT {encoding};\n\\echo '\\\\.'\n" for rows in sources)
+    send = "".join(f"COPY {t.to_fill} TO STDOUT {encoding};\n\\echo '\\\\.'\n" for t in tables)
     load = [f"COPY {table.to_fill} FROM STDIN {encoding}" for table in tables]
-    _pipe(move, send, [";".join(first), *load, last])
+    last = f"SET CONSTRAINTS ALL IMMEDIATE; {triggers}"
+    _pipe(move, send, [";".join(first), *load, last], password)
+
+
+def _objects(session: Session) -> dict[int, Any]:
+    return {int(row["oid"]): row for row in session.rows(OBJECTS)}
+
+
+def _checksum(objects: Mapping[int, Any]) -> str:
+    contents = sorted((oid, row["hash"]) for oid, row in objects.items())
+    return hashlib.sha256(repr(contents).encode()).hexdigest()
+
+
+def require_no_late_writes(move: Move) -> None:
+    """Refuse to lose what clients have written to large objects, which no trigger can prevent."""
+    with _naming([LARGE_OBJECTS]):
+        saved = move.state.large_objects
+        if saved and saved != _checksum(_objects(move.follower.session)):
+            problem = f"they have changed in {move.follower} since the switch"
+            advice = (
+                f"Stop the clients of {move.follower}, and repeat their writes in {move.writer}."
+            )
+            raise refusal(problem, [LARGE_OBJECTS], advice)
 
 
 def _copy_large_objects(move: Move, is_final: bool) -> None:
@@ -157,13 +207,18 @@ def _copy_large_objects(move: Move, is_final: bool) -> None:
 
     def compare() -> tuple[dict[int, Any], list[int], list[int]]:
         """Return the writer's objects, those that the follower lacks, and its outdated ones."""
-        ours, theirs = ({int(r["oid"]): r for r in side.rows(OBJECTS)} for side in (old, new))
+        ours, theirs = _objects(old), _objects(new)
         same = {
             n for n in ours.keys() & theirs.keys() if described(ours[n]) == described(theirs[n])
         }
         return ours, sorted(ours.keys() - same), sorted(theirs.keys() - same)
 
     objects, missing, outdated = compare()
+    if move.state.large_objects:
+        if missing or outdated:
+            require_no_late_writes(move)
+        move.state.large_objects = ""
+        move.primary.save(move.state)
     if outdated:
         _require_replaceable(move, LARGE_OBJECTS)
         _run_each(new, [f"SELECT lo_unlink({oid})" for oid in outdated])
@@ -182,6 +237,8 @@ def _copy_large_objects(move: Move, is_final: bool) -> None:
         _run_each(new, statements)
     if is_final and (missing or outdated) and any(compare()[1:]):
         raise refusal("they differ after a copy", [LARGE_OBJECTS], "Stop what changes them.")
+    if is_final:  # saved with the switch
+        move.state.large_objects = _checksum(objects)
 
 
 def _run_each(session: Session, statements: Sequence[str]) -> None:
@@ -190,36 +247,23 @@ def _run_each(session: Session, statements: Sequence[str]) -> None:
         session.run(" \\; ".join(statements[first : first + 500]))
 
 
-def _pipe(move: Move, send: str, load: Sequence[str]) -> None:
+def _pipe(move: Move, send: str, load: Sequence[str], password: str = "") -> None:
     """Give what a script prints at the writer to the statements of a transaction in the follower.
 
     The rows stay on the primary, and psql reads none of them as a command.
+
+    + password: of the role that fills tables in the cluster, to log in as that role
     """
     safe = options(address.OLDEST, *GROUPS, row_security="off", client_encoding="UTF8")
     source = address.conninfo(move.login, safe)
     copy = f"{move.primary.conninfo(move.state.database, move.application)} client_encoding=UTF8"
     old, new = (copy, source) if move.state.is_switched else (source, copy)
+    if password:
+        new += " " + conninfo({"user": owners.filler_of(move.state.name), "options": safe})
     tools = move.primary.tools
     psql = ("psql", "-Xqw", "-v", "ON_ERROR_STOP=1", "-v", "VERBOSITY=verbose")
     first = f"{NO_TEMPORARY_NAMES} SET lock_timeout = '10s'"
     loader = tools.command(*psql, "-1", "-d", new, *(f"-c{sql};" for sql in (first, *load)))
-    command = f"{tools.command(*psql, '-d', old)} | {loader}"
-    tools.run("the copy", command, move.password, f"{NO_TEMPORARY_NAMES} {send}")
-
-
-def copy_sequences(move: Move, relations: Sequence[Relation]) -> int:
-    """Set the sequences among some relations, and return their number."""
-    old, new = move.writer, move.follower
-    sequences = [relation.sql for relation in relations if relation.kind == "S"]
-    for first in range(0, len(sequences), 100):
-        rows = old.session.rows(
-            " UNION ALL ".join(
-                f"SELECT {literal(name)} AS name, last_value, is_called FROM {name}"
-                for name in sequences[first : first + 100]
-            )
-        )
-        values = (
-            f"setval({literal(r['name'])}, {r['last_value']}, {r['is_called']})" for r in rows
-        )
-        new.session.run(f"SELECT {', '.join(values)}")
-    return len(sequences)
+    command = f"read -r own && {tools.command(*psql, '-d', old)} | PGPASSWORD=$own {loader}"
+    stdin = f"{password or move.password}\n{NO_TEMPORARY_NAMES} {send}"
+    tools.run("the copy", command, move.password, stdin)

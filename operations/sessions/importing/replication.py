@@ -114,7 +114,7 @@ def _confine(side: Side) -> None:
         statements += [
             # Before PostgreSQL 16, only a superuser can get a subscription.
             # An owner's code can give the role a password, but cannot make that valid.
-            owners.create_role(side, tables, "SUPERUSER BYPASSRLS VALID UNTIL '-infinity'"),
+            owners.create_role(side, role, tables, "SUPERUSER BYPASSRLS VALID UNTIL '-infinity'"),
             *([] if is_old else [f"{alter} SET (password_required = false)"]),
             f"{alter} OWNER TO {role}; ALTER ROLE {role} NOSUPERUSER",
             *(f"ALTER ROLE {role} SET {name} = {literal(EXEMPTIONS[name])}" for name in limits),

@@ -1,14 +1,12 @@
 """Read a schema with pg_dump, and create it in the cluster."""
 
 import re
-import secrets
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
 from pgha.model.postgres import session
-from pgha.model.secrets.scram import verifier
 from pgha.model.sql import IMPORT_PREFIX, array, name_of
 from pgha.operations.sessions.importing import address, catalog, locales, owners, script
 from pgha.operations.sessions.importing.catalog import Locale, Relation
@@ -149,10 +147,9 @@ def fill(move: Move, snapshot: str, end: str) -> None:
 
 
 def _fill_as(move: Move, at: str, tables: Sequence[Relation]) -> None:
-    """Fill an owner's tables in a login with its rights. The owner itself may have no password."""
-    copy, role, password = move.copy, owners.role_of(move.state.name), secrets.token_hex()
-    owners.drop_role(copy.session, role)
-    copy.session.run_secret(owners.create_role(copy, tables, f"PASSWORD '{verifier(password)}'"))
+    """Fill an owner's tables in a login with its rights."""
+    copy, role = move.copy, owners.filler_of(move.state.name)
+    password = owners.create_filler(copy, tables)
     limits = session.options(move.primary.cluster.postgresql.version, "limits", "formats")
     psql = _psql(move, move.state.database, "STOP", user=role, options=limits)
     emptied = "".join(f"TRUNCATE ONLY {table.sql};" for table in tables)  # after an interruption

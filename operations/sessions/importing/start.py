@@ -33,6 +33,7 @@ def announce(move: Move, is_preview: bool) -> None:
     state = move.state
     survey = _survey(move)
     tables = [relation for relation in survey.relations if relation.kind == "r"]
+    obstacles.require_known(survey.without, [str(table) for table in tables if table.is_unlogged])
     click.echo(
         f"Import of {address.label(state.source)} into the database {state.database} of cluster"
         f" {state.cluster}\n  PostgreSQL {survey.source['release']}, {size(survey.source['size'])},"
@@ -51,7 +52,8 @@ def announce(move: Move, is_preview: bool) -> None:
             verdict = trial.run(move, survey)
     show("Left out:", _left_out(state, verdict.left_out))
     if not state.is_dump:
-        show("Copied during the switch:", obstacles.not_replicated(survey.source, tables))
+        later = obstacles.not_replicated(survey.source, survey.not_replicated)
+        show("Not replicated, but copied or compared during the switch:", later)
     show("Take note:", obstacles.differences(survey))
     if not state.is_dump:
         show(
@@ -159,6 +161,7 @@ def _survey(move: Move) -> Survey:
         free_bytes=int(free),
         passwords=[*catalog.verifiers(move.source.session)],
         without=state.left_behind or (),
+        not_replicated=catalog.not_replicated(move.source.session),
     )
 
 

@@ -82,7 +82,5 @@ def _show_comparison(move: Move) -> bool:
     show("Differences:", both.differences(results))
     if busy := [str(result.table) for result in comparison.undecided(results)]:
         show("Not compared, because of a long transaction or the lag:", [some(busy)])
-    show(
-        "Not compared now, but copied and compared during a switch:", remainder.listed(move.writer)
-    )
+    show("Not compared now, but during a switch:", remainder.listed(move.writer))
     return all(result.is_equal for result in results)

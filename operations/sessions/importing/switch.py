@@ -15,7 +15,7 @@ from pgha.model.databases import ownership
 from pgha.model.errors import ClusterError
 from pgha.model.secrets.scram import verifier
 from pgha.model.settings.databases import RESERVED_ROLES
-from pgha.model.sql import name_of
+from pgha.model.sql import literal, name_of
 from pgha.model.text import count, every, some
 from pgha.operations.sessions.importing import (
     access,
@@ -52,6 +52,7 @@ def settle(move: Move) -> None:
     if move.is_replicating and replication.is_subscribed(move.follower):
         replication.enable(move.follower)
     replication.unpublish(move.follower)
+    owners.drop_role(move.copy.session, owners.filler_of(move.state.name))
 
 
 def switch(move: Move, way_back: bool, without: Sequence[str] = ()) -> None:
@@ -66,9 +67,8 @@ def switch(move: Move, way_back: bool, without: Sequence[str] = ()) -> None:
     server = catalog.server(old.session)
     if way_back and new is move.copy:
         obstacles.require_way_back(server, catalog.server(new.session))
-    names = [*map(str, catalog.not_replicated(old.session)), remainder.LARGE_OBJECTS]
-    if unknown := [name for name in without if name not in names]:
-        raise ClusterError(f"cannot leave {unknown[0]} behind", f"--without takes {every(names)}.")
+    names = [*map(str, catalog.not_replicated(old.session)), obstacles.LARGE_OBJECTS]
+    obstacles.require_known(without, names)
     show(f"Not copied to {new}:", without)
     show("Roles that cannot log in to the cluster:", _without_password(move))
     confirm(f"Writes stop for some seconds, sessions end, and {old} stays read-only")
@@ -98,10 +98,8 @@ def switch(move: Move, way_back: bool, without: Sequence[str] = ()) -> None:
         f"\n{str(new).capitalize()} has the writes now. They were stopped for {seconds:.1f} s.\n"
         f"Equal tables: all {len(results)} before that, and the {again} compared again meanwhile."
     )
-    if without:
-        click.echo(f"Left behind in {old}, and not compared: {every(without)}.")
-    else:
-        show("Copied, and equal:", remainder.listed(new))
+    show("Also equal:", remainder.listed(new, without))
+    show(f"Left behind in {old}, and not compared:", without)
 
 
 def _require_complete(move: Move) -> Schemas:
@@ -185,7 +183,7 @@ def _prepare(move: Move, both: Comparison, way_back: bool, without: Sequence[str
                 " would stop for as long",
                 "Run the same command again, which copies only what has changed. Or run ALTER TABLE"
                 " … SET LOGGED on both sides, or leave data behind with --without NAME.",
-                [*remainder.listed(old)],
+                [*remainder.listed(old, without)],
             )
     refresh_views(move)
     if way_back:
@@ -276,8 +274,7 @@ def _stop_and_verify(
         with step("copy what is not replicated again"):
             remainder.copy(move, both, without, is_final=True)
         with step("set the sequences") as progress:
-            sequences = remainder.copy_sequences(move, catalog.relations(old.session))
-            progress.detail = count(sequences, "sequence")
+            progress.detail = count(_copy_sequences(old, new), "sequence")
         if way_back:
             # Only now: an older slot would send the old side its own changes again.
             replication.create_slot(new, in_cluster=new is move.copy)
@@ -291,6 +288,24 @@ def within_time(results: Sequence[Result]) -> Iterator[Result]:
         seconds += result.seconds
         if seconds <= COMPARE_SECONDS or not result.is_equal:
             yield result
+
+
+def _copy_sequences(old: Side, new: Side) -> int:
+    sequences = [
+        relation.sql for relation in catalog.relations(old.session) if relation.kind == "S"
+    ]
+    for first in range(0, len(sequences), 100):
+        rows = old.session.rows(
+            " UNION ALL ".join(
+                f"SELECT {literal(name)} AS name, last_value, is_called FROM {name}"
+                for name in sequences[first : first + 100]
+            )
+        )
+        values = (
+            f"setval({literal(r['name'])}, {r['last_value']}, {r['is_called']})" for r in rows
+        )
+        new.session.run(f"SELECT {', '.join(values)}")
+    return len(sequences)
 
 
 def refresh_views(move: Move) -> None:

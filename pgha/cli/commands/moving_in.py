@@ -56,8 +56,8 @@ def import_database(
         raise click.UsageError("--preview, --dump and --exclude-… need a SOURCE.")
     if no_way_back and not steps["switch"]:
         raise click.UsageError("--no-way-back belongs to --switch.")
-    if without and not (dump or steps["switch"] or steps["back"]):
-        raise click.UsageError("--without belongs to --switch, --back and --dump.")
+    if without and not (dump or steps["switch"] or steps["back"] or steps["finish"]):
+        raise click.UsageError("--without belongs to --switch, --back, --finish and --dump.")
     login = actions.login(source) if source else None
     cluster = enter(" ".join(["import", *chosen]), not yes, anyway=anyway)
     try:
@@ -74,7 +74,7 @@ def import_database(
                 primary, database, steps["switch"], not no_way_back, without
             )
         elif steps["finish"] or steps["cancel"]:
-            status = actions.finish(primary, database, steps["finish"])
+            status = actions.finish(primary, database, steps["finish"], without)
         else:
             status = actions.resume(primary, database)
     except KeyboardInterrupt:
