@@ -572,7 +572,7 @@ def test_both_directions_copy_everything_but_what_is_named(sides, monkeypatch, c
     sql(target, EXTENSION.format(-2))
     monkeypatch.delattr(comparison, "checksum_on_primary")  # no rows travel for a comparison
 
-    with pytest.raises(ClusterError, match=r"losing public\.config and public\.config_id_seq"):
+    with pytest.raises(ClusterError, match=r"losing public\.config_id_seq and public\.config:"):
         sides.switch()
     sql(target, "INSERT INTO config (own) VALUES (true), (true)")
     with monkeypatch.context() as patch:

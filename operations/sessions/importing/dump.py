@@ -65,7 +65,7 @@ def _load(move: Move, unfinished: str, is_new: bool) -> None:
     snapshot, reopen = move.source.session.value("SELECT pg_export_snapshot()"), _close(move)
     if is_new:
         schema.start_dump(move, snapshot, end=f"CREATE SCHEMA IF NOT EXISTS {unfinished};")
-    schema.fill(move, snapshot, end=f"DROP SCHEMA {unfinished}; {reopen}")
+    schema.fill(move, snapshot, opening=f"DROP SCHEMA {unfinished}; {reopen}")
 
 
 def _close(move: Move) -> str:

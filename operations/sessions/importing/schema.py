@@ -131,16 +131,16 @@ def start_dump(move: Move, snapshot: str, end: str) -> None:
         _run(move, f"{sql}{end} COMMIT;")
 
 
-def fill(move: Move, snapshot: str, end: str) -> None:
+def fill(move: Move, snapshot: str, opening: str) -> None:
     """Copy the other rows that a snapshot of the source sees, then create the indexes and the rest.
 
-    + end: the last statement of the last transaction
+    + opening: begins the last transaction, whose views may need the rights of pg_database_owner
     """
     at, (tables, own) = f"--snapshot={snapshot}", _tables(move)
     for owner in sorted({table.owner for table in tables}):
         _fill_as(move, at, [table for table in tables if table.owner == owner])
-    first = script.text([START, Entry("BEGIN;"), owners.unchanged(move, own)])
-    after = [*owners.confined(of_source(move, at, "--section=post-data")), Entry(end)]
+    first = script.text([START, Entry(f"BEGIN; {opening}"), owners.unchanged(move, own)])
+    after = owners.confined(of_source(move, at, "--section=post-data"))
     # This leaves sequences and large objects.
     rest = _filter("exclude table_data", [*own, *(table.sql for table in tables)])
     _pipe(move, at, rest, _psql(move, move.state.database, "STOP"), first, script.text(after))
