@@ -33,7 +33,6 @@ def announce(move: Move, is_preview: bool) -> None:
     state = move.state
     survey = _survey(move)
     tables = [relation for relation in survey.relations if relation.kind == "r"]
-    obstacles.require_known(survey.without, [str(table) for table in tables if table.is_unlogged])
     click.echo(
         f"Import of {address.label(state.source)} into the database {state.database} of cluster"
         f" {state.cluster}\n  PostgreSQL {survey.source['release']}, {size(survey.source['size'])},"
@@ -51,11 +50,10 @@ def announce(move: Move, is_preview: bool) -> None:
         with step("try the schema"):
             verdict = trial.run(move, survey)
     show("Left out:", _left_out(state, verdict.left_out))
+    show("Take note:", obstacles.differences(survey))
     if not state.is_dump:
         later = obstacles.not_replicated(survey.source, survey.not_replicated)
         show("Not replicated, but copied or compared during the switch:", later)
-    show("Take note:", obstacles.differences(survey))
-    if not state.is_dump:
         show(
             "The way back would run this code with more rights than its owner has, so --switch"
             " will need\n--no-way-back or --anyway:",
@@ -148,6 +146,8 @@ def _survey(move: Move) -> Survey:
         )
     source = catalog.server(move.source.session)
     cluster = catalog.server(move.copy.session if exists else primary.session)
+    others = catalog.not_replicated(move.source.session)
+    obstacles.require_known(state.left_behind or (), [str(r) for r in others if r.is_unlogged])
     directory = shlex.quote(primary.cluster.postgresql.data_dir)
     free = primary.tools.run("the cluster", f"df -B1 --output=avail {directory}").split()[-1]
     return Survey(
@@ -161,7 +161,7 @@ def _survey(move: Move) -> Survey:
         free_bytes=int(free),
         passwords=[*catalog.verifiers(move.source.session)],
         without=state.left_behind or (),
-        not_replicated=catalog.not_replicated(move.source.session),
+        not_replicated=others,
     )
 
 
