@@ -16,7 +16,16 @@ from pgha.model.postgres.session import options
 from pgha.model.sql import name_of
 from pgha.model.tasks import TASKS
 from pgha.operations import run, sessions
-from pgha.operations.sessions.importing import actions, move, replication, schema, subscription
+from pgha.operations.sessions.importing import (
+    actions,
+    comparison,
+    move,
+    remainder,
+    replication,
+    schema,
+    subscription,
+    switch,
+)
 from pgha.operations.sessions.importing.move import Primary, State
 from pgha.operations.sessions.psql import Tools
 from tests.support import local_postgres, tripwires
@@ -42,6 +51,13 @@ CHECKED = """
 CREATE FUNCTION fine(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN true; END';
 CREATE TABLE items (id int PRIMARY KEY CHECK (fine(id)));
 """
+JOB = """
+CREATE EXTENSION seg; CREATE SCHEMA cron; GRANT USAGE ON SCHEMA cron TO PUBLIC;
+CREATE TABLE cron.job (jobid, username) AS VALUES (1, 'postgres'), (2, 'other');
+ALTER EXTENSION seg ADD TABLE cron.job; GRANT SELECT ON cron.job TO PUBLIC;
+UPDATE pg_extension SET extconfig = '{cron.job}'::regclass[], extcondition = '{""}'
+WHERE extname = 'seg'
+"""
 
 
 @dataclass
@@ -51,10 +67,11 @@ class Sides:
     primary: Primary
     options: SimpleNamespace
 
-    def begin(self, user="postgres", is_dump=False, preview=False):
+    def begin(self, user="postgres", is_dump=False, preview=False, without=()):
         login = {"host": str(self.source.home), "port": str(self.source.port), "user": user}
         login |= {"dbname": "shop", "password": "x", "sslmode": "disable"}
-        return actions.begin(self.primary, State("pgha", "shop", login, is_dump), preview)
+        state = State("pgha", "shop", login, is_dump, left_behind=[*without])
+        return actions.begin(self.primary, state, preview)
 
     def switch(self, to_cluster=True, way_back=True):
         assert actions.move_writes(self.primary, None, to_cluster, way_back) == 0
@@ -203,7 +220,10 @@ def test_an_interrupted_dump_is_closed_until_it_is_completed(sides, monkeypatch)
         with pytest.raises(StopIteration):
             sides.begin(is_dump=True)
     assert sql(sides.target, f"TABLE items; {clients}").split() == ["1", "0"]
+    owner = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = 'shop'"
+    assert sql(sides.target, owner) == "postgres"  # an owner could grant CONNECT
     assert actions.resume(sides.primary, None) == 0
+    assert sql(sides.target, owner) == OWNER
     assert sql(sides.target, "TABLE items; SELECT FROM pg_namespace WHERE nspname ~ 'pgha'") == "1"
     assert sql(sides.target, clients) == "3"
     assert "early=CTc" in sql(sides.target, "SELECT datacl FROM pg_database")
@@ -283,6 +303,14 @@ def test_a_constraint_cannot_hand_its_rows_to_the_superuser(sides):
         sides.begin(is_dump=True)
 
 
+def test_a_refresh_looks_for_new_code_first(sides, monkeypatch):
+    sql(sides.source, as_owner(OWNER, f"{CHECKED} CREATE VIEW v AS SELECT true AS ok"))
+    sql(sides.source, "CREATE MATERIALIZED VIEW mine AS TABLE v")
+    change = as_owner(OWNER, "CREATE OR REPLACE VIEW v AS SELECT fine(1) AS ok")
+    monkeypatch.setattr(subscription, "_wait_until_copied", lambda _: sql(sides.target, change))
+    assert refusal(sides.begin)[0].endswith("as postgres")
+
+
 def test_a_query_in_a_constraint_is_code(sides):
     check = "query_to_xml('SELECT 1', true, true, '') IS NOT NULL"
     sql(sides.source, as_owner(OWNER, f"CREATE DOMAIN d AS int CHECK ({check})"))
@@ -295,9 +323,13 @@ def test_forced_policies_and_a_second_owner_need_the_override_only_for_code(side
     sql(sides.source, "ALTER TABLE tenants OWNER TO other")
     assert sides.begin() == 0
     sides.require_equal()
+    unused = CHECKED.replace("TABLE items", "UNLOGGED TABLE cache").replace("fine", "unused")
+    unused += "CREATE TABLE t (id int PRIMARY KEY); CREATE STATISTICS s ON unused(id) FROM t"
     for server in (sides.source, sides.target):
-        sql(server, as_owner(OWNER, CHECKED))
-    assert "as other and postgres" in refusal(lambda: actions.resume(sides.primary, None))[0]
+        sql(server, as_owner(OWNER, CHECKED + unused))
+    (named,) = refusal(lambda: actions.resume(sides.primary, None))
+    assert "fine(integer)" in named
+    assert "as other and postgres" in named
 
 
 def test_a_way_back_as_the_user_of_the_import_needs_the_override_for_code(sides, capsys):
@@ -347,19 +379,16 @@ def test_generated_columns_are_compared(sides):
 @pytest.mark.parametrize(
     "code", ["INDEX ON items (id) WHERE fine(1)", "STATISTICS s ON (fine(1) AND id > 0) FROM items"]
 )
-def test_generated_columns_beside_planned_code_need_the_override(sides, code):
+def test_generated_columns_beside_planned_code_need_the_override_for_a_dump(sides, code):
     column = "ALTER TABLE items ADD twice int GENERATED ALWAYS AS (id * 2) STORED"
     sql(sides.source, as_owner(OWNER, f"{CHECKED} {column}; INSERT INTO items VALUES (1)"))
     assert sides.begin() == 0
     for server in (sides.source, sides.target):
         sql(server, as_owner(OWNER, f"CREATE {code}"))
-    for call in (sides.require_equal, sides.switch):
-        assert refusal(call)[0].startswith("public.items.twice: function public.fine(integer)")
-    sides.options.anyway = "yes"
     sides.require_equal()
     assert actions.finish(sides.primary, None, keeps=False) == 0
-    sides.options.anyway = None
-    assert "items.twice" in refusal(lambda: sides.begin(is_dump=True, preview=True))[0]
+    named = refusal(lambda: sides.begin(is_dump=True, preview=True))
+    assert named[0].startswith("public.items.twice: function public.fine(integer)")
 
 
 def test_comparing_generated_columns_plans_no_constraint(sides):
@@ -465,22 +494,34 @@ def test_a_dump_fills_the_tables_of_every_kind_of_owner(sides):
     assert sql(sides.target, "SELECT nextval('admin_id_seq')") == "2"
 
 
-def test_an_ordinary_role_named_postgres_needs_the_override_only_to_begin(sides):
-    sql(sides.source, f"{CHECKED} CREATE ROLE root SUPERUSER LOGIN PASSWORD 'x'")
+@pytest.mark.parametrize("is_dump", [False, True])
+def test_the_code_of_an_ordinary_role_named_postgres_runs_as_its_heir(sides, is_dump):
+    plant_functions(sides, """
+        CREATE SCHEMA app; CREATE TABLE app.items (id serial PRIMARY KEY CHECK (trip('check')));
+        CREATE INDEX ON app.items (id) WHERE trip('index'); INSERT INTO app.items DEFAULT VALUES;
+        CREATE MATERIALIZED VIEW total AS SELECT trip('view');
+        SELECT lo_from_bytea(7, 'x')""")  # fmt: skip
+    sql(sides.source, "CREATE ROLE root SUPERUSER LOGIN PASSWORD 'x'")
     (sides.source.data / "pg_hba.conf").write_text("local all all trust\n")
     sides.source.sql("SELECT pg_reload_conf()")
     sides.source.sql("ALTER ROLE postgres RENAME TO first", user="root")
     sides.source.sql(f"""
-        CREATE ROLE postgres LOGIN REPLICATION IN ROLE {name_of(OWNER)}, pg_create_subscription;
-        ALTER TABLE items OWNER TO postgres; ALTER FUNCTION fine OWNER TO postgres""",
+        CREATE ROLE postgres LOGIN REPLICATION IN ROLE pg_create_subscription;
+        REASSIGN OWNED BY {name_of(OWNER)} TO postgres""",
         user="root", database="shop")  # fmt: skip
-    assert refusal(sides.begin)[0].endswith("of postgres, as postgres")
-    sides.options.anyway = "yes"
-    assert sides.begin() == 0
-    sides.options.anyway = None
-    sides.require_equal()
-    sides.switch()
-    sides.switch(to_cluster=False)
+    if is_dump:
+        sides.source.sql(JOB, user="root", database="shop")
+        assert refusal(lambda: sides.begin(is_dump=True)) == ["cron.job 1 of postgres, as postgres"]
+        sides.source.sql("DROP EXTENSION seg; DROP SCHEMA cron", user="root", database="shop")
+        with pytest.raises(ClusterError, match=r"cannot leave app\.items behind"):
+            sides.begin(is_dump=True, without=["app.items"])
+    assert sides.begin(is_dump=is_dump) == 0
+    assert sql(sides.target, "SELECT tableowner FROM pg_tables WHERE schemaname = 'app'") == "shop"
+    if not is_dump:
+        sides.switch()
+        sql(sides.target, "SET ROLE shop; SELECT lo_from_bytea(8, 'y')")
+        sides.switch(to_cluster=False)
+    assert sides.fired() == set()
 
 
 def test_the_way_back_needs_the_override_for_a_table_of_any_superuser(sides):
@@ -488,3 +529,95 @@ def test_the_way_back_needs_the_override_for_a_table_of_any_superuser(sides):
     sql(sides.source, "ALTER ROLE other SUPERUSER; ALTER TABLE items OWNER TO other")
     assert sides.begin() == 0
     assert refusal(sides.switch)[0].endswith("as other")
+
+
+# --- what logical replication leaves out ---------------------------------------------------------
+
+# Both sides make this table a part of an extension, with one row of its own.
+EXTENSION = """
+CREATE EXTENSION seg; CREATE TABLE config (id serial, own bool);
+INSERT INTO config VALUES ({}, false);
+ALTER EXTENSION seg ADD TABLE config; ALTER EXTENSION seg ADD SEQUENCE config_id_seq;
+UPDATE pg_extension SET extconfig = '{{config,config_id_seq}}'::regclass[],
+    extcondition = '{{WHERE own,""}}' WHERE extname = 'seg';
+GRANT ALL ON config, config_id_seq TO admin;
+"""
+DATA = r"""
+CREATE UNLOGGED TABLE parts (id int);
+CREATE UNLOGGED TABLE "a ""cache" (id int PRIMARY KEY, line text,
+    twice int GENERATED ALWAYS AS (id * 2) STORED);
+ALTER TABLE parts ADD FOREIGN KEY (id) REFERENCES "a ""cache";
+INSERT INTO "a ""cache" VALUES (1, '\.'), (2, E'ä\n'); INSERT INTO parts VALUES (1);
+CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END';
+CREATE TRIGGER refuse BEFORE INSERT ON parts EXECUTE FUNCTION refuse();
+ALTER TABLE parts ENABLE ALWAYS TRIGGER refuse;
+SELECT lo_from_bytea(7, 'x'), lo_from_bytea(8, ''); COMMENT ON LARGE OBJECT 7 IS 'it''s';
+GRANT SELECT ON LARGE OBJECT 7 TO PUBLIC; GRANT UPDATE ON LARGE OBJECT 7 TO other WITH GRANT OPTION;
+"""
+CONTENT = """
+TABLE "a ""cache"; TABLE parts; SELECT tgenabled FROM pg_trigger WHERE tgname = 'refuse';
+SELECT id FROM config WHERE own; SELECT last_value FROM config_id_seq;
+SELECT oid, lo_get(oid), lomowner::regrole, obj_description(oid),
+    ARRAY(SELECT unnest(lomacl)::text ORDER BY 1)
+FROM pg_largeobject_metadata ORDER BY 1
+"""
+
+
+def test_both_directions_copy_everything_but_what_is_named(sides, monkeypatch, capsys):
+    source, target = sides.source, sides.target
+    admin = f"CREATE ROLE admin LOGIN REPLICATION PASSWORD 'x' IN ROLE {name_of(OWNER)}"
+    sql(source, f"{admin}, pg_create_subscription; {as_owner(OWNER, CHECKED + DATA)}")
+    assert sides.begin("admin") == 0
+    sql(source, EXTENSION.format(-1) + "INSERT INTO config (own) VALUES (true), (true)")
+    sql(target, EXTENSION.format(-2))
+    monkeypatch.delattr(comparison, "checksum_on_primary")  # no rows travel for a comparison
+
+    with pytest.raises(ClusterError, match=r"losing public\.config_id_seq and public\.config:"):
+        sides.switch()
+    sql(target, "INSERT INTO config (own) VALUES (true), (true)")
+    with monkeypatch.context() as patch:
+        patch.setattr(switch, "REMAINDER_SECONDS", 0)
+        with pytest.raises(ClusterError, match="writes would stop for as long"):
+            sides.switch()
+    sql(source, "SELECT lo_put(7, 1, 'y'); UPDATE parts SET id = 2")
+    sides.switch()
+    assert sql(target, CONTENT) == sql(source, CONTENT)
+    assert sql(target, "SELECT id FROM config WHERE NOT own") == "-2"
+
+    changes = """INSERT INTO "a ""cache" VALUES (3); SELECT lo_unlink(8), lo_from_bytea(9, 'z')"""
+    sql(target, as_owner(OWNER, changes))
+    sql(source, "SELECT lo_put(7, 0, 'late')")
+    for step in (lambda: sides.switch(False), lambda: actions.finish(sides.primary, None, True)):
+        with pytest.raises(ClusterError, match="they have changed in the source since the switch"):
+            step()
+    capsys.readouterr()
+    assert actions.move_writes(sides.primary, None, False, True, ["large-objects"]) == 0
+    equal = capsys.readouterr().out.partition("Also equal:")[2]
+    assert ("public.parts" in equal, "large object" in equal) == (True, False)
+    assert sql(source, 'SELECT count(*), lo_get(8) FROM "a ""cache"') == r"3|\x"
+    with pytest.raises(ClusterError, match="losing large-objects: the cluster has other data"):
+        sides.switch()
+
+
+def test_unlogged_tables_are_never_filled_with_the_rights_of_the_superuser(sides, monkeypatch):
+    plant_functions(sides, f"""{CHECKED} CREATE DOMAIN plain AS int;
+        CREATE UNLOGGED TABLE cache (id plain); INSERT INTO cache VALUES (1);
+        ALTER TABLE cache ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")  # fmt: skip
+    sql(sides.source, "CREATE UNLOGGED TABLE mine AS SELECT 1 AS id")
+    assert sides.begin() == 0
+
+    def pipe(*arguments, original=remainder._pipe):
+        sql(sides.target, "ALTER DOMAIN plain ADD CONSTRAINT late CHECK (trip('late')) NOT VALID")
+        original(*arguments)
+        sql(sides.target, "ALTER DOMAIN plain DROP CONSTRAINT late")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(remainder, "_pipe", pipe)
+        sides.switch()
+    assert sql(sides.target, "TABLE cache UNION ALL TABLE mine").split() == ["1", "1"]
+    assert (sides.fired(), "filler" in leftovers(sides.target)) == (set(), False)
+    sql(sides.target, "INSERT INTO cache VALUES (2)")
+    with pytest.raises(ClusterError, match=r"type public\.plain would run with more rights"):
+        sides.switch(to_cluster=False)
+    sql(sides.source, "SELECT lo_create(7)")
+    assert actions.finish(sides.primary, None, True, ["large-objects"]) == 0

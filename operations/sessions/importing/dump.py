@@ -24,7 +24,7 @@ def copy(move: Move) -> bool:
     if is_new:
         start.create_database(move)
     # pg_dump and the comparison see the same rows, even if the source is in use.
-    source.run(SNAPSHOT)
+    source.run(f"{SNAPSHOT}; SET TRANSACTION READ ONLY")
     owners.require_restorable(move)
     if is_new or move.copy.session.value(f"SELECT to_regnamespace('{unfinished}')"):
         with step("copy the database"):
@@ -65,19 +65,25 @@ def _load(move: Move, unfinished: str, is_new: bool) -> None:
     snapshot, reopen = move.source.session.value("SELECT pg_export_snapshot()"), _close(move)
     if is_new:
         schema.start_dump(move, snapshot, end=f"CREATE SCHEMA IF NOT EXISTS {unfinished};")
-    schema.fill(move, snapshot, end=f"DROP SCHEMA {unfinished}; {reopen}")
+    schema.fill(move, snapshot, opening=f"DROP SCHEMA {unfinished}; {reopen}")
 
 
 def _close(move: Move) -> str:
     """Keep all clients out of the copy, and return the SQL that lets them in again.
 
     Rows are committed before the last transaction enables row security and creates the triggers.
+    An owner could grant itself CONNECT again, so postgres takes its place and its privileges.
     """
-    state, copy = move.state, catalog.server(move.copy.session)
+    state, give = move.state, f"ALTER DATABASE {name_of(move.state.database)} OWNER TO"
+    state.owner = state.owner or catalog.server(move.copy.session)["owner"]
+    move.primary.save(state)
+    move.primary.session.run(f"{give} postgres")
+    copy = catalog.server(move.copy.session)
     now = {role or "public" for role, privilege in copy["privileges"] if privilege == "CONNECT"}
     now = {role for role in now if not role.startswith(IMPORT_PREFIX)}
     state.may_connect = sorted({*state.may_connect, *now} & {"public", *copy["roles"]})
     move.primary.save(state)
     clients.keep_out(move.copy.session, state.database, now)
     connect = f"CONNECT ON DATABASE {name_of(state.database)}"
-    return "".join(f"GRANT {connect} TO {name_of(role)};" for role in state.may_connect)
+    grants = "".join(f"GRANT {connect} TO {name_of(role)};" for role in state.may_connect)
+    return f"{grants} {give} {name_of(state.owner)};"

@@ -1,13 +1,12 @@
 """Read a schema with pg_dump, and create it in the cluster."""
 
 import re
-import secrets
 import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 
 from pgha.model.postgres import session
-from pgha.model.secrets.scram import verifier
 from pgha.model.sql import IMPORT_PREFIX, array, name_of
 from pgha.operations.sessions.importing import address, catalog, locales, owners, script
 from pgha.operations.sessions.importing.catalog import Locale, Relation
@@ -47,7 +46,8 @@ def of_source(move: Move, *options: str) -> list[Entry]:
     + options: of pg_dump
     """
     plain = f"{address.FOR_COPIES} -c quote_all_identifiers=off"  # as_owner.sql looks for names
-    return _read(move, "the source", address.conninfo(move.login, plain), options)
+    entries = _read(move, "the source", address.conninfo(move.login, plain), options)
+    return [owners.inherited(entry, move.state.heir) for entry in entries]
 
 
 def in_cluster(move: Move, database: str, *options: str) -> list[Entry]:
@@ -107,6 +107,8 @@ def _tables(move: Move) -> tuple[list[Relation], list[str]]:
     """Return the source's tables of ordinary owners, and the names of those of the superuser."""
     source, strong = move.source.session, owners.powerful(move.primary.session)
     tables = [table for table in catalog.relations(source) if table.kind == "r"]
+    if heir := move.state.heir:
+        tables = [replace(t, owner=heir) if t.owner == "postgres" else t for t in tables]
     own = [table.sql for table in tables if table.owner in strong]
     own += catalog.server(source)["extension_tables"]
     return [table for table in tables if table.owner not in strong], own
@@ -129,26 +131,25 @@ def start_dump(move: Move, snapshot: str, end: str) -> None:
         _run(move, f"{sql}{end} COMMIT;")
 
 
-def fill(move: Move, snapshot: str, end: str) -> None:
+def fill(move: Move, snapshot: str, opening: str) -> None:
     """Copy the other rows that a snapshot of the source sees, then create the indexes and the rest.
 
-    + end: the last statement of the last transaction
+    + opening: begins the last transaction, whose views may need the rights of pg_database_owner
     """
     at, (tables, own) = f"--snapshot={snapshot}", _tables(move)
     for owner in sorted({table.owner for table in tables}):
         _fill_as(move, at, [table for table in tables if table.owner == owner])
-    first = script.text([START, Entry("BEGIN;"), owners.unchanged(move, own)])
-    after = [*owners.confined(of_source(move, at, "--section=post-data")), Entry(end)]
+    first = script.text([START, Entry(f"BEGIN; {opening}"), owners.unchanged(move, own)])
+    after = owners.confined(of_source(move, at, "--section=post-data"))
     # This leaves sequences and large objects.
     rest = _filter("exclude table_data", [*own, *(table.sql for table in tables)])
     _pipe(move, at, rest, _psql(move, move.state.database, "STOP"), first, script.text(after))
 
 
 def _fill_as(move: Move, at: str, tables: Sequence[Relation]) -> None:
-    """Fill an owner's tables in a login with its rights. The owner itself may have no password."""
-    copy, role, password = move.copy, owners.role_of(move.state.name), secrets.token_hex()
-    owners.drop_role(copy.session, role)
-    copy.session.run_secret(owners.create_role(copy, tables, f"PASSWORD '{verifier(password)}'"))
+    """Fill an owner's tables in a login with its rights."""
+    copy, role = move.copy, owners.filler_of(move.state.name)
+    password = owners.create_filler(copy, tables)
     limits = session.options(move.primary.cluster.postgresql.version, "limits", "formats")
     psql = _psql(move, move.state.database, "STOP", user=role, options=limits)
     emptied = "".join(f"TRUNCATE ONLY {table.sql};" for table in tables)  # after an interruption
