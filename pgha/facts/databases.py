@@ -15,7 +15,7 @@ from pgha.model.databases.deleted_roles import IS_SESSION, Access
 from pgha.model.databases.privileges import Grant
 from pgha.model.databases.server_state import ServerState
 from pgha.model.postgres import session
-from pgha.model.sql import IS_UNFINISHED
+from pgha.model.sql import IS_UNFINISHED, KEEPS_CLIENTS_OUT
 from pgha.model.systems.logs import Cause
 
 # One psql session reads all databases. Verifiers stay on the host: their salt and hash are enough
@@ -86,7 +86,8 @@ SELECT json_build_object(
         FROM pg_authid r WHERE rolname !~ '^pg_'),
     'databases', (SELECT json_object_agg(datname, json_build_object(
         'owner', pg_get_userbyid(datdba),
-        'open', datallowconn AND datname <> ALL (:'dumps') AND ({IS_UNFINISHED}) IS NOT TRUE,
+        'open', datallowconn AND (
+            {IS_UNFINISHED} OR datname = ANY (:'dumps') AND {KEEPS_CLIENTS_OUT}) IS NOT TRUE,
         'template', datistemplate,
         'limit', datconnlimit,
         'schemas', json_build_object(),

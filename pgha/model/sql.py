@@ -14,11 +14,12 @@ IMPORT_PREFIX = "pgha_import_"
 UNFINISHED = "pgha is restoring this database"
 PUT_BACK_PREFIX = "pgha_put_back_"
 DATABASE_ACL = "aclexplode(coalesce(datacl, acldefault('d', datdba)))"
-# A condition for a row of pg_database. The comment is not enough, since the owner can set it.
-IS_UNFINISHED = f"""shobj_description(oid, 'pg_database') = '{UNFINISHED}'
-AND (datconnlimit = 0 OR NOT EXISTS (SELECT FROM {DATABASE_ACL}
-    WHERE privilege_type = 'CONNECT' AND pg_get_userbyid(grantee) !~ '^{PUT_BACK_PREFIX}'))
-"""  # only constants
+# Conditions for a row of pg_database. The comment is not enough, since the owner can set it.
+KEEPS_CLIENTS_OUT = f"""(datconnlimit = 0 OR NOT EXISTS (
+    SELECT FROM {DATABASE_ACL} WHERE privilege_type = 'CONNECT'
+    AND pg_get_userbyid(grantee) !~ '^({PUT_BACK_PREFIX}|{IMPORT_PREFIX})'))
+"""
+IS_UNFINISHED = f"shobj_description(oid, 'pg_database') = '{UNFINISHED}' AND {KEEPS_CLIENTS_OUT}"
 DRILL_TABLE = "pgha_drill"
 
 

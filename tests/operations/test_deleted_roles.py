@@ -298,20 +298,22 @@ def test_the_roles_of_imports_are_read_from_their_table(server: Server) -> None:
 
 @needs_postgres
 def test_a_deploy_lets_no_role_into_a_database_that_is_being_loaded(server: Server) -> None:
-    names = ("dumped", "restored", "subscribed", "commented")
+    names = ("dumped", "restored", "subscribed", "commented", "loaded")
     server.sql(
         "".join(f"CREATE DATABASE {n}; REVOKE ALL ON DATABASE {n} FROM PUBLIC;" for n in names)
         + f"COMMENT ON DATABASE commented IS '{UNFINISHED}';"
-        + "REVOKE CONNECT ON DATABASE restored FROM postgres;"
+        + "REVOKE CONNECT ON DATABASE restored, dumped FROM postgres;"
         + f"""{CREATE_TABLE}; COMMENT ON DATABASE restored IS '{UNFINISHED}'; INSERT INTO {TABLE}
-        VALUES ('dumped', '{{"is_dump": true}}'), ('subscribed', '{{"is_dump": false}}')"""
+        VALUES ('dumped', '{{"is_dump": true}}'), ('subscribed', '{{"is_dump": false}}'),
+        ('loaded', '{{"is_dump": true}}')"""
     )
     entry = {"owner": "app", "connect": ["guest"]}
     wanted = server_states.page({"app": {}, "guest": {}}, dict.fromkeys(names, entry))
     statements = server_states.sql(wanted, ask(server, ServerObjects, schemas={}))
     server.sql(f"TRUNCATE {TABLE}")
     assert sorted(each for each in statements if each.startswith("GRANT CONNECT")) == [
-        f'GRANT CONNECT ON DATABASE "{name}" TO "guest";' for name in ("commented", "subscribed")
+        f'GRANT CONNECT ON DATABASE "{name}" TO "guest";'
+        for name in ("commented", "loaded", "subscribed")
     ]
 
 
