@@ -29,6 +29,7 @@ SELECT nspname AS schema, relname AS name, relkind AS kind, pg_get_userbyid(relo
                     AND (typname IN ('json', 'jsonpath', 'xml') OR typcategory = 'G')) AS is_insert_only,
     -- Row-level security hides rows from this session.
     row_security_active(c.oid) AS is_filtered,
+    relrowsecurity AS has_row_security,
     relrowsecurity AND relforcerowsecurity AS forces_policies,
     EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled IN ('A', 'R'))
         AS has_replica_trigger

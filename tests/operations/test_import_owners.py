@@ -621,3 +621,55 @@ def test_unlogged_tables_are_never_filled_with_the_rights_of_the_superuser(sides
         sides.switch(to_cluster=False)
     sql(sides.source, "SELECT lo_create(7)")
     assert actions.finish(sides.primary, None, True, ["large-objects"]) == 0
+
+
+def test_code_in_an_unlogged_table_cannot_bypass_row_security(sides):
+    sql(sides.source, """
+        CREATE UNLOGGED TABLE mine AS SELECT 1 AS id; GRANT SELECT ON mine TO PUBLIC;
+        ALTER TABLE mine ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")  # fmt: skip
+    sql(sides.source, as_owner(OWNER, """
+        CREATE FUNCTION confined() RETURNS bool LANGUAGE plpgsql AS $$BEGIN
+            RETURN session_user !~ 'filler' OR row_security_active('public.mine'); END$$;
+        CREATE UNLOGGED TABLE cache (id int CHECK (confined())); INSERT INTO cache VALUES (1);
+        ALTER TABLE cache ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"""))  # fmt: skip
+    assert sides.begin() == 0
+    sides.switch()
+    forced = "SELECT count(*) FROM pg_class WHERE relforcerowsecurity"
+    assert sql(sides.target, f"TABLE cache; TABLE mine; {forced}").split() == ["1", "1", "2"]
+
+
+def test_a_foreign_key_can_join_unlogged_tables_of_two_owners(sides):
+    tables = f"""
+        CREATE UNLOGGED TABLE a (id int PRIMARY KEY); ALTER TABLE a OWNER TO {name_of(OWNER)};
+        CREATE UNLOGGED TABLE b (id int REFERENCES a); ALTER TABLE b OWNER TO other"""
+    rows = "INSERT INTO a VALUES ({0}); INSERT INTO b VALUES ({0})"
+    sql(sides.source, f"{CHECKED} ALTER TABLE items OWNER TO other; {tables}; {rows.format(1)}")
+    assert sides.begin() == 0
+    sql(sides.target, f"SET session_replication_role = replica; {rows.format(2)}")
+    sides.switch()
+    assert sql(sides.target, "TABLE a; TABLE b").split() == ["1", "1"]
+
+
+def test_a_dump_leaves_the_owner_of_the_database_its_schema_public(sides):
+    sql(sides.source, "REVOKE ALL ON SCHEMA public FROM PUBLIC")
+    sql(sides.source, as_owner(OWNER, f"""{CHECKED} DROP TABLE items; CREATE SCHEMA app;
+        CREATE FUNCTION app.valid(int) RETURNS bool LANGUAGE plpgsql IMMUTABLE
+            AS 'BEGIN RETURN public.fine($1); END';
+        CREATE TABLE app.t (id int CHECK (app.valid(id)));
+        INSERT INTO app.t VALUES (1)"""))  # fmt: skip
+    assert sides.begin(is_dump=True) == 0
+    assert (sql(sides.target, "TABLE app.t"), leftovers(sides.target)) == ("1", "")
+
+
+def test_late_writes_to_large_objects_are_noticed_after_a_failed_way_back(sides, monkeypatch):
+    sql(sides.source, as_owner(OWNER, f"{CHECKED} SELECT lo_from_bytea(7, 'x')"))
+    assert sides.begin() == 0
+    sides.switch()
+    sql(sides.target, "SELECT lo_put(7, 0, 'y')")
+    monkeypatch.setattr(switch, "REMAINDER_SECONDS", 0)
+    for _ in ("with something to copy", "with nothing"):
+        with pytest.raises(ClusterError, match="writes would stop for as long"):
+            sides.switch(to_cluster=False)
+    sql(sides.source, "SELECT lo_from_bytea(8, 'late')")
+    with pytest.raises(ClusterError, match="they have changed in the source since the switch"):
+        sides.switch(to_cluster=False)

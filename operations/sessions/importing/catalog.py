@@ -47,6 +47,7 @@ class Relation:
     unique_index: str | None = None
     is_insert_only: bool = False
     is_filtered: bool = False
+    has_row_security: bool = False
     forces_policies: bool = False
     has_replica_trigger: bool = False
 

@@ -39,6 +39,9 @@ WITH RECURSIVE reached (other, position) AS (
     WHERE contype = 'f')
 SELECT position FROM reached GROUP BY position ORDER BY count(*), position
 """
+IS_REFERENCED = """
+SELECT EXISTS (SELECT FROM pg_constraint WHERE confrelid = ANY ({0}) AND conrelid <> ALL ({0}))
+"""
 OBJECTS = """
 SELECT oid, sha256(lo_get(oid)) AS hash, pg_get_userbyid(lomowner) AS owner,
     obj_description(oid, 'pg_largeobject') AS comment, ARRAY(
@@ -143,7 +146,8 @@ def _copy_tables(move: Move, tables: Sequence[Relation]) -> None:
     role, copies = owners.filler_of(move.state.name), catalog.not_replicated(session)
     for owner in sorted({table.owner for table in copies if table.sql in listed}):
         own = [table for table in copies if table.sql in listed and table.owner == owner]
-        bypasses = owner == "postgres" or any(table.forces_policies for table in own)
+        # Never beside the rights of an owner, whose code could then read the rows of others.
+        bypasses = owner == "postgres" and any(table.has_row_security for table in own)
         password = owners.create_filler(move.copy, own, "BYPASSRLS" if bypasses else "")
         session.run(f"ALTER ROLE {role} SET session_replication_role = replica")
         _copy_rows(move, own, password)
@@ -157,7 +161,13 @@ def _copy_rows(move: Move, tables: Sequence[Relation], password: str = "") -> No
     """
     silent = [table.sql for table in tables if table.has_replica_trigger or not password]
     first = [f"ALTER TABLE {name} DISABLE TRIGGER USER" for name in silent]
-    first.append(f"TRUNCATE ONLY {', ONLY '.join(table.sql for table in tables)}")
+    forced = [t.sql for t in tables if password and t.forces_policies and t.owner != "postgres"]
+    first += [f"ALTER TABLE {name} NO FORCE ROW LEVEL SECURITY" for name in forced]
+    names = [table.sql for table in tables]
+    if password and move.follower.session.value(IS_REFERENCED.format(array(names, "regclass"))):
+        first += [f"DELETE FROM ONLY {name}" for name in names]  # no foreign key acts for this role
+    else:
+        first.append(f"TRUNCATE ONLY {', ONLY '.join(names)}")
     if not password:  # after the locks, so that no code is added meanwhile
         first += [owners.no_code(move, tables), AS_REPLICA]
     triggers = move.follower.session.value(TRIGGERS.format(array(silent, "regclass"))) or ""
@@ -165,11 +175,12 @@ def _copy_rows(move: Move, tables: Sequence[Relation], password: str = "") -> No
     send = "".join(f"COPY {t.to_fill} TO STDOUT {encoding};\n\\echo '\\\\.'\n" for t in tables)
     load = [f"COPY {table.to_fill} FROM STDIN {encoding}" for table in tables]
     last = f"SET CONSTRAINTS ALL IMMEDIATE; {triggers}"
+    last += "".join(f"ALTER TABLE {name} FORCE ROW LEVEL SECURITY;" for name in forced)
     _pipe(move, send, [";".join(first), *load, last], password)
 
 
-def _objects(session: Session) -> dict[int, Any]:
-    return {int(row["oid"]): row for row in session.rows(OBJECTS)}
+def _objects(session: Session, where: str = "") -> dict[int, Any]:
+    return {int(row["oid"]): row for row in session.rows(OBJECTS + where)}
 
 
 def _checksum(objects: Mapping[int, Any]) -> str:
@@ -214,19 +225,23 @@ def _copy_large_objects(move: Move, is_final: bool) -> None:
         return ours, sorted(ours.keys() - same), sorted(theirs.keys() - same)
 
     objects, missing, outdated = compare()
-    if move.state.large_objects:
-        if missing or outdated:
-            require_no_late_writes(move)
+    is_watched = bool(move.state.large_objects)
+    in_follower = {oid: objects[oid] for oid in objects.keys() - missing}
+    if is_watched and (missing or outdated):
+        require_no_late_writes(move)
         move.state.large_objects = ""
         move.primary.save(move.state)
     if outdated:
         _require_replaceable(move, LARGE_OBJECTS)
         _run_each(new, [f"SELECT lo_unlink({oid})" for oid in outdated])
     if missing:
-        chosen = f"pg_largeobject_metadata WHERE oid = ANY ({array(missing, 'oid')})"
+        where = f"WHERE oid = ANY ({array(missing, 'oid')})"
+        chosen = f"pg_largeobject_metadata {where}"
         _pipe(move, f"COPY (SELECT oid, lo_get(oid) FROM {chosen}) TO STDOUT", LOAD_OBJECTS)
+        copied = _objects(new, where)  # the writer may have changed them since the comparison
+        in_follower |= copied
         statements = []
-        for oid in new.value(f"SELECT jsonb_agg(oid::int8) FROM {chosen}") or ():
+        for oid in copied:
             row, name = objects[oid], f"LARGE OBJECT {oid}"
             for grantee, privilege, is_grantable in row["grants"]:
                 option = " WITH GRANT OPTION" if is_grantable else ""
@@ -237,8 +252,10 @@ def _copy_large_objects(move: Move, is_final: bool) -> None:
         _run_each(new, statements)
     if is_final and (missing or outdated) and any(compare()[1:]):
         raise refusal("they differ after a copy", [LARGE_OBJECTS], "Stop what changes them.")
-    if is_final:  # saved with the switch
-        move.state.large_objects = _checksum(objects)
+    if is_final or is_watched:  # saved with the switch
+        move.state.large_objects = _checksum(in_follower)
+    if is_watched:  # and now, because the switch can still fail
+        move.primary.save(move.state)
 
 
 def _run_each(session: Session, statements: Sequence[str]) -> None:

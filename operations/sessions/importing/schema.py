@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 
 from pgha.model.postgres import session
-from pgha.model.sql import IMPORT_PREFIX, array, name_of
+from pgha.model.sql import IMPORT_PREFIX, array, literal, name_of
 from pgha.operations.sessions.importing import address, catalog, locales, owners, script
 from pgha.operations.sessions.importing.catalog import Locale, Relation
 from pgha.operations.sessions.importing.move import AS_SUPERUSER, Move, Primary
@@ -34,6 +34,12 @@ SELECT format('DROP EXTENSION IF EXISTS %I CASCADE', extname) FROM pg_extension
 WHERE oid >= 16384 AND extname = ANY ({extensions}) \gexec
 SELECT format('DROP SCHEMA %I', nspname) FROM pg_namespace
 WHERE nspname <> 'public' AND nspname = ANY ({schemas}) \gexec
+"""
+# While postgres owns the copy, its later owner is no member of pg_database_owner.
+LEND_SCHEMAS = r"""
+SELECT format('GRANT USAGE ON SCHEMA %I TO {role}', nspname) FROM pg_namespace
+WHERE nspowner = 'pg_database_owner'::regrole
+AND ({owner} = 'pg_database_owner' OR pg_has_role({owner}, {of_database}, 'USAGE')) \gexec
 """
 USUAL = re.compile(r" WITH SCHEMA (public|pg_catalog);")  # where a deploy puts an extension
 # pg_dump gives large objects a transaction of their own. The first command skips rows of tables.
@@ -150,6 +156,8 @@ def _fill_as(move: Move, at: str, tables: Sequence[Relation]) -> None:
     """Fill an owner's tables in a login with its rights."""
     copy, role = move.copy, owners.filler_of(move.state.name)
     password = owners.create_filler(copy, tables)
+    owner, of_database = literal(tables[0].owner), literal(move.state.owner)
+    copy.session.run(LEND_SCHEMAS.format(role=role, owner=owner, of_database=of_database))
     limits = session.options(move.primary.cluster.postgresql.version, "limits", "formats")
     psql = _psql(move, move.state.database, "STOP", user=role, options=limits)
     emptied = "".join(f"TRUNCATE ONLY {table.sql};" for table in tables)  # after an interruption
