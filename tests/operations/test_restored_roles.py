@@ -232,10 +232,10 @@ def test_a_prepared_transaction_does_not_block(live: Server, restored: Restored)
 def test_a_name_in_another_encoding_does_not_block(restored: Restored) -> None:
     restored.start()
     restored.sql("CREATE DATABASE latin ENCODING LATIN1 TEMPLATE template0")
-    restored.sql('CREATE ROLE U&"caf\\00e9" LOGIN', database="latin")
+    restored.sql('CREATE ROLE U&"zo\\00eb" LOGIN', database="latin")
     saved = save(restored)
     stop(restored)
-    assert "locked role caf: LOGIN" in restored.carry_over(saved)
+    assert "locked role zo: LOGIN" in restored.carry_over(saved)
 
 
 @pytest.mark.parametrize("lock", [{"login": False}, {"limit": 0}], ids=str)
