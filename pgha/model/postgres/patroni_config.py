@@ -131,7 +131,7 @@ def parameters(cluster: Cluster) -> dict[str, Any]:
         "wal_receiver_status_interval": "1s",
         # Otherwise, the query of a client that was killed continues, outside its pool's limit.
         # Before 19, each check makes log_lock_waits repeat its message, with the whole statement.
-        "client_connection_check_interval": "2s" if cluster.postgresql.version >= 19 else "30s",
+        "client_connection_check_interval": "30s",
         **(LOGICAL_REPLICATION if cluster.has_failover_slots else {}),
         **(sizing.parameters(hardware, settings) if hardware else {}),
         **settings,
