@@ -119,7 +119,7 @@ def test_an_upgrade_test_ends_at_its_first_failure(host):
 EXEMPT = {
     "any version of psql or pg_ctl works": {
         "/etc/systemd/system/patroni.service.d/pgha.conf", "/usr/local/bin/pgha-failover-slots",
-        "/etc/pgha/site.json",
+        "/etc/pgha/site.json", "/usr/local/bin/pgha-timelines",
     },
     "the service reads PG_VERSION": {"/etc/pgha/early-failover.json"},
     "listed if there is a postgresql_wal_dir": {

@@ -6,7 +6,7 @@ compared: they can mean anything, such as a job that the superuser runs at once.
 """
 
 import hashlib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -240,22 +240,24 @@ def _copy_large_objects(move: Move, is_final: bool) -> None:
         _pipe(move, f"COPY (SELECT oid, lo_get(oid) FROM {chosen}) TO STDOUT", LOAD_OBJECTS)
         copied = _objects(new, where)  # the writer may have changed them since the comparison
         in_follower |= copied
-        statements = []
-        for oid in copied:
-            row, name = objects[oid], f"LARGE OBJECT {oid}"
-            for grantee, privilege, is_grantable in row["grants"]:
-                option = " WITH GRANT OPTION" if is_grantable else ""
-                statements.append(f"GRANT {privilege} ON {name} TO {role(grantee)}{option}")
-            if row["comment"]:
-                statements.append(f"COMMENT ON {name} IS {literal(row['comment'])}")
-            statements.append(f"ALTER {name} OWNER TO {role(row['owner'])}")
-        _run_each(new, statements)
+        _run_each(new, [sql for oid in copied for sql in _properties(objects[oid], role)])
     if is_final and (missing or outdated) and any(compare()[1:]):
         raise refusal("they differ after a copy", [LARGE_OBJECTS], "Stop what changes them.")
     if is_final or is_watched:  # saved with the switch
         move.state.large_objects = _checksum(in_follower)
     if is_watched:  # and now, because the switch can still fail
         move.primary.save(move.state)
+
+
+def _properties(row: Any, role: Callable[[str | None], str]) -> Iterator[str]:
+    """Yield the statements that give a large object its privileges, comment and owner."""
+    name = f"LARGE OBJECT {int(row['oid'])}"
+    for grantee, privilege, is_grantable in row["grants"]:
+        option = " WITH GRANT OPTION" if is_grantable else ""
+        yield f"GRANT {privilege} ON {name} TO {role(grantee)}{option}"
+    if row["comment"]:
+        yield f"COMMENT ON {name} IS {literal(row['comment'])}"
+    yield f"ALTER {name} OWNER TO {role(row['owner'])}"
 
 
 def _run_each(session: Session, statements: Sequence[str]) -> None:
