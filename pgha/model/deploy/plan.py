@@ -211,14 +211,21 @@ def _item(item: Mapping[str, Any]) -> str:
 
 def _change(name: str, old: Any, new: Any) -> str:
     if isinstance(old, Mapping) and isinstance(new, Mapping):  # such as the roles by name
+        differing = {key for key in new if key not in old or new[key] != old[key]}
+        dropped = {key for key in differing if _is_absent(new[key])}
         kinds = {
-            "new": new.keys() - old.keys(),
-            "changed": {key for key in new.keys() & old.keys() if new[key] != old[key]},
+            "new": differing - dropped - old.keys(),
+            "changed": (differing - dropped) & old.keys(),
+            "dropped": dropped,
             "removed": old.keys() - new.keys(),
         }
         lists = [f"{kind} {', '.join(sorted(keys))}" for kind, keys in kinds.items() if keys]
         return f"{name}: {'; '.join(lists)}"
     return f"{name}: {_text(old)} -> {_text(new)}"
+
+
+def _is_absent(item: Any) -> bool:
+    return isinstance(item, Mapping) and item.get("state") == "absent"
 
 
 def _text(value: Any) -> str:

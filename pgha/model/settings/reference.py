@@ -45,6 +45,7 @@ LABELS = {
 }
 CHANGES = {
     Effect.LATER: "applies from the next run, without a restart",
+    Effect.CONFIRMED: "changes where backups are stored; an empty place needs `--new-repository`",
     Effect.FIXED: "is refused on a running cluster",
 }
 # Error messages need the whole description of a type. The page leaves out what its introduction,

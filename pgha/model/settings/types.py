@@ -24,7 +24,7 @@ class Effect(StrEnum):
     )
     PRIMARY = "moves the primary if it is in another zone, with one switchover"
     NEXT_START = "takes effect when PostgreSQL next starts with Patroni's service"
-    CONFIRMED = "needs an option, which the error message names"
+    CONFIRMED = "changes where backups are stored, and copies none"
     FIXED = "is refused"
 
 

@@ -55,6 +55,16 @@ CHANGES: dict[str, tuple[dict[str, Any], dict[str, list[str]]]] = {
         {"creates or changes roles and databases; sessions continue": [
             "postgresql_roles: new a, b; changed app"]},
     ),
+    "dropped role": (
+        {"postgresql_roles": {"app": {}, "alice": {"state": "absent"}}},
+        {"creates or changes roles and databases; sessions continue": [
+            "postgresql_roles: dropped alice"]},
+    ),
+    "repository": (
+        {"pgbackrest_repository_path": "/srv/new"},
+        {"changes where backups are stored, and copies none": [
+            "pgbackrest_repository_path: /data/pgbackrest -> /srv/new"]},
+    ),
     "access rules": (
         {"postgresql_access_rules": [{}, {"role": "app", "networks": ["10.1.0.0/16"]}]},
         {"reloads services; sessions continue": [
