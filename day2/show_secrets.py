@@ -12,6 +12,7 @@ instead of `@local`. A log of this command contains the secrets: do not keep one
 import click
 from pyinfra import host, inventory, logger
 
+from pgha.model.errors import ClusterError
 from pgha.model.secrets import store
 from pgha.operations import run
 from pgha.operations.secrets import require_secrets, secrets_source
@@ -20,12 +21,18 @@ from pgha.operations.util.screen import tell
 
 secrets = require_secrets("there is nothing to show")
 if run.first_of(inventory):
-    with report_errors():
-        text = store.text(secrets, run.options().secret)
-    logger.warning(f"printing secrets from {secrets_source().name} on stdout")
     name = run.options().secret
     # With @local, the settings may be those of another cluster.
     roles = host.data.get("postgresql_roles") if run.inventory_file().suffix else None
+    role = roles.get(name) if isinstance(roles, dict) else None
+    with report_errors():
+        if isinstance(role, dict) and role.get("state") == "absent":
+            raise ClusterError(
+                f"the role {name} is absent in postgresql_roles, so deploys drop it",
+                f"Remove its state, and deploy, if {name} should log in.",
+            )
+        text = store.text(secrets, name)
+    logger.warning(f"printing secrets from {secrets_source().name} on stdout")
     if name in secrets.roles and isinstance(roles, dict) and name not in roles:
         tell(
             f"Warning: {name} is not in postgresql_roles. A role that was deleted there cannot log"

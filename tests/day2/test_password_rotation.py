@@ -237,6 +237,14 @@ def test_warns_of_the_password_of_a_deleted_role(secrets_file: Path) -> None:
     assert run.stdout == f"{APP_PASSWORD}\n"
 
 
+def test_a_dropped_role_has_no_password(secrets_file: Path) -> None:
+    roles = 'postgresql_roles={"app": {"state": "absent"}, "shop": {}}'
+    run = pyinfra(FAKE, "day2/show_secrets.py", "-y", "--data", f"secrets_file={secrets_file}",
+                  "--data", "secret=app", "--data", roles)  # fmt: skip
+    assert "the role app is absent in postgresql_roles" in refused(run)
+    assert APP_PASSWORD not in run.output
+
+
 def test_refuses_to_print_missing_secrets(tmp_path: Path) -> None:
     run = pyinfra("@local", "day2/show_secrets.py", "-y", "--data", f"secrets_file={tmp_path}/no")
     assert re.search("there is no .*/no: ", refused(run))
