@@ -13,6 +13,7 @@ from pgha.model import sites
 from pgha.model.cluster import Node
 from pgha.model.deploy.record import Record
 from pgha.model.errors import ClusterError
+from pgha.model.postgres import logins
 from pgha.model.secrets import Secrets, ca_rotation, git, store
 from pgha.model.secrets.store import Source
 from pgha.model.settings.repositories import MAIN
@@ -281,6 +282,12 @@ def write_client_certificate(secrets: Secrets) -> Commands:
         key, certificate = client_certificate(secrets.ca, role, days, utc_now())
         store.write_private(Path(f"{role}.key"), key)
         store.write_private(Path(f"{role}.crt"), certificate)
+        # No refusal: a client needs its certificate before its rule changes.
+        if not logins.accepts_certificate(cluster, role):
+            tell(
+                f"Warning: {role} cannot log in with this certificate yet\n"
+                f"    HINT: Give it an access rule with the method cert, and deploy. {logins.SEE}"
+            )
 
     yield FunctionCommand(write, (), {})
     say(f"created {role}.key and {role}.crt")

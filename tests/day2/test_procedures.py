@@ -382,6 +382,24 @@ def test_a_new_key_is_private(path: str, key: str, script: Script, tmp_path: Pat
     assert [file.stat().st_mode & 0o777 for file in tmp_path.glob(key)] == [0o600]
 
 
+@pytest.mark.parametrize(
+    ("rules", "warnings"),
+    [
+        ([{}], 1),
+        ([{"method": "cert"}, {"role": "alice"}], 1),
+        ([{}, {"role": "team", "method": "cert"}], 0),
+        ([{}, {"role": "alice", "method": "cert"}], 0),
+    ],
+)
+def test_a_certificate_that_no_rule_accepts_is_reported(rules, warnings, script, tmp_path) -> None:
+    folders = ("--chdir", str(tmp_path), "--group-data", str(ROOT / "group_data"))
+    roles = {"app": {}, "team": {"login": False}, "alice": {"member_of": ["team"]}}
+    data = {"postgresql_roles": json.dumps(roles), "postgresql_access_rules": json.dumps(rules)}
+    run = script("day2/client_certificate.py", None, *folders, role="alice", **data)
+    assert run.code == 0, run.stderr[-2000:]
+    assert run.output.count("alice cannot log in with this certificate") == warnings
+
+
 def test_a_quarantine_locks_postgres_out_before_it_admits_readers(script: Script) -> None:
     run = script("day2/quarantine.py", confirm="pgha", clone_readers=json.dumps([READER]))
     assert_steps(

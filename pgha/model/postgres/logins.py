@@ -105,6 +105,14 @@ def warnings(cluster: Cluster) -> Iterator[str]:
             yield f"{owner.role} logs in to {name} with its password, not with {wanted}. {SEE}"
 
 
+def accepts_certificate(cluster: Cluster, role: str) -> bool:
+    """Return whether a rule with the method cert is among those that decide for a role."""
+    for names in ({role}, _groups(cluster, role), {ALL}):
+        if rules := [rule for rule in cluster.postgresql.access_rules if rule.role in names]:
+            return any(rule.method == "cert" for rule in rules)
+    return False
+
+
 def _hidden_by(cluster: Cluster, hba: HbaFile, rule: AccessRule) -> str:
     """Return a line that comes before a rule which never matches, or "" if the rule can match."""
     # "all" stands for a role or database that no other rule names.
