@@ -189,6 +189,9 @@ def test_extensions_without_an_upgrade_path() -> None:
         False,
     )
     assert report(*installed[:2], *available).passed
+    screen = "\n".join(trial_report.lines(found))
+    assert "stuck 1.0 in app keeps its version" in screen
+    assert "HINT: An extension that keeps its version does not stop the upgrade." in screen
 
 
 def test_a_failure_with_an_older_release_says_so() -> None:

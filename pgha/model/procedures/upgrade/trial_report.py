@@ -10,6 +10,10 @@ from datetime import UTC, datetime
 from typing import Any
 
 WIDTH, SHOWN = 100, 4
+STUCK_HINT = (
+    "  HINT: An extension that keeps its version does not stop the upgrade. If it stores no data,",
+    "  like pgaudit, drop it and create it again afterwards. Otherwise, read its manual first.",
+)
 
 
 @dataclass(frozen=True)
@@ -113,7 +117,7 @@ def lines(report: Report) -> list[str]:
     """Return the report, with at most `SHOWN` changed plans: those of the costliest statements."""
     took = "failed" if report.seconds is None else f"{report.seconds:.1f} s, with statistics"
     extensions = [f"{name} is missing" for name in report.missing]
-    extensions += [f"{name} cannot be updated" for name in report.stuck]
+    extensions += [f"{name} keeps its version: it has no update" for name in report.stuck]
     removed = [f"{name} does not exist" for name in report.removed]
     plans = f"{len(report.changes)} of {report.compared} statements have another plan"
     rows = {
@@ -139,7 +143,8 @@ def lines(report: Report) -> list[str]:
         text.append(_line("      after:  ", change.after))
     if others := report.changes[SHOWN:]:
         text.append(_line("    also: queryid ", ", ".join(change.id for change in others)))
-    return [*text, *(_line("    ", error) for error in report.errors[-12:])]
+    text += [_line("    ", error) for error in report.errors[-12:]]
+    return [*text, *(STUCK_HINT if report.stuck else ())]
 
 
 def _line(prefix: str, text: str) -> str:
