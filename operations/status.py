@@ -1,4 +1,4 @@
-"""The cluster on one screen: its members, how to connect, the last backup, and what has changed."""
+"""The cluster on one screen: its members, how to connect, size, last backup, and what changed."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -9,7 +9,7 @@ from pyinfra import host, inventory, state
 from pgha.agents.common.wal import SEGMENT_BYTES
 from pgha.agents.findings.model import Report
 from pgha.facts.archive import WalDisk, WalRoom
-from pgha.facts.findings import MemberFindings
+from pgha.facts.findings import DatabaseSizes, MemberFindings, Sizes
 from pgha.facts.gate import GateState
 from pgha.facts.patroni import PatroniStatus, RunningVersions
 from pgha.facts.together import Request
@@ -39,13 +39,13 @@ from pgha.operations.util.screen import operation_name
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10
 WIDTH = 96
-OLD_SECONDS = 20  # from this age on, the status shows that of the readiness test
+OLD_SECONDS = 20  # from this age on, the status shows that of a test or a measurement
 BACKLOG_SECONDS = 120  # PostgreSQL retries failed archiving after a minute
 BACKLOG_HINT = 'See "WAL is not archived" in docs/backups.md.'
 DAMAGE_HINT = "`pgha check` names the repair."
 
 _reports, _gate_problems = per_run(dict[str, Report]), per_run(dict[str, str])
-_backlogs = per_run(dict[str, WalRoom])
+_backlogs, _sizes = per_run(dict[str, WalRoom]), per_run(dict[str, Sizes])
 
 
 def show(node: Node, after_deploy: bool = False) -> None:
@@ -58,6 +58,7 @@ def requests(node: Node) -> list[Request]:
     if node.is_postgres:
         wanted += [
             (MemberFindings, {"scope": "server"}),
+            (DatabaseSizes, {}),
             (GateState, {**node.server}),
             (WalDisk, {"data_dir": cluster.postgresql.data_dir}),
         ]
@@ -76,6 +77,7 @@ def check_applications(node: Node) -> None:
         room = read(WalDisk, data_dir=node.cluster.postgresql.data_dir)
         if room and room.seconds > BACKLOG_SECONDS:
             _backlogs()[node.name] = room
+        _sizes()[node.name] = read(DatabaseSizes)
     host.noop("this changes nothing")
 
 
@@ -160,6 +162,7 @@ def _document(
     ]
     has_failed = not primary or connection.down() or (verdict and verdict.level == "failed")
     versions = read(RunningVersions, url=cluster.rest_urls[primary.name]) if primary else {}
+    sizes = _sizes_on_primary(reported)
     keys = ("name", "role", "state", "timeline", "lag")
     return {
         "cluster": cluster.general.name,
@@ -167,10 +170,31 @@ def _document(
         "primary": primary and primary.name,
         "members": [{key: getattr(each, key) for key in keys} for each in reported],
         "failover": verdict and verdict.summary,
+        "data": sizes and {
+            "bytes": sum(sizes.databases.values()),
+            "databases": sizes.databases,
+            "age_seconds": sizes.age,
+        },
         "last_backup": backup,
         "versions": versions,
         "problems": problems,
-    }
+    }  # fmt: skip
+
+
+def _sizes_on_primary(reported: Sequence[PatroniMember]) -> Sizes | None:
+    primary = leader(reported)
+    sizes = _sizes().get(primary.name) if primary else None
+    return sizes if sizes and sizes.databases else None
+
+
+def _data(reported: Sequence[PatroniMember]) -> list[str]:
+    """Return the size of all databases. Only `pgha status` reads it: a change may outdate it."""
+    if not _sizes():
+        return []
+    if not (sizes := _sizes_on_primary(reported)):
+        return ["Data: unknown"]
+    age = f" (measured {duration(sizes.age)} ago)" if sizes.age >= OLD_SECONDS else ""
+    return [f"Data: {size(sum(sizes.databases.values()))}{age}"]
 
 
 def _unusual(node: Node, conditions: Sequence[Condition]) -> list[str]:
@@ -247,6 +271,7 @@ def _lines(
         "Connect to",
         *_endpoints(cluster),
         "",
+        *_data(reported),
         f"Last backup: {backup}",
         *(f"Warning: {problem}\n    HINT: {DAMAGE_HINT}" for problem in problems),
         *what_is_missing(cluster),

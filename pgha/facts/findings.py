@@ -4,12 +4,12 @@ import csv
 import json
 from collections import Counter
 from collections.abc import Sequence
-from typing import Literal
+from typing import Literal, NamedTuple
 
 from pyinfra.api import QuoteString, StringCommand
 from typing_extensions import override
 
-from pgha.agents.findings.model import PROGRAM, Finding, Report
+from pgha.agents.findings.model import PROGRAM, SIZES, Finding, Report
 from pgha.agents.findings.postgres import unreadable
 from pgha.facts import Fact
 
@@ -35,6 +35,38 @@ class MemberFindings(Fact[Report | None]):
         except ValueError:
             return Report(["connections"], [unreadable("connections", "", output[-1])])
         return Report(checks, [Finding(*each) for each in findings], is_primary)
+
+
+class Sizes(NamedTuple):
+    """The bytes of each database, and how many seconds ago they were measured."""
+
+    databases: dict[str, int]
+    age: int = 0
+
+
+class DatabaseSizes(Fact[Sizes]):
+    """Return what a member's service has last measured; no databases if it has no result."""
+
+    @staticmethod
+    @override
+    def default() -> Sizes:
+        return Sizes({})
+
+    @override
+    def command(self) -> StringCommand:
+        return StringCommand(
+            "cd / && setpriv --reuid postgres --regid postgres --clear-groups"
+            rf" find {SIZES} -type f -printf '%Ts\n' -exec cat {{}} \; -exec date +%s \;"
+            " 2>/dev/null || true"
+        )
+
+    @override
+    def process(self, output: list[str]) -> Sizes:
+        try:
+            measured, databases, now = output
+        except ValueError:  # the service has just deleted the file
+            return Sizes({})
+        return Sizes(json.loads(databases), max(0, int(now) - int(measured)))
 
 
 class StartError(Fact[str | None]):

@@ -1,5 +1,6 @@
 """Prometheus on the repository host reads the metrics of all services."""
 
+import json
 import re
 import shutil
 import ssl
@@ -7,6 +8,7 @@ import subprocess
 import sys
 import urllib.request
 from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
@@ -18,6 +20,7 @@ from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.documentation import printed
 from tests.e2e.support.prometheus import HOST, PROMETHEUS, query
+from tests.e2e.support.upgrading import pgha
 from tests.support.clusters import cluster_with
 from tests.testbed.hosts import gateway
 
@@ -73,6 +76,19 @@ def test_every_panel_of_the_dashboards_has_data(cluster: None) -> None:
 
     # A rate needs some minutes of data.
     bed.wait_until("data for all panels", lambda: not empty(), deadlines.REJOIN)
+
+
+def test_the_status_and_prometheus_have_the_sizes(cluster: None) -> None:
+    def data() -> dict[str, Any]:
+        run = bed.pyinfra("day2/status.py", "-y", "--data", "verify_format=json")
+        return json.loads(run.stdout)["data"] or {}
+
+    bed.wait_until("the first measurement", data, deadlines.SERVICE_BACK)
+    assert data()["databases"]["app"] > 2**20
+    assert re.search(r"^Data: [\d.]+ MB", pgha("status"), re.M)
+    sizes = 'pgha_database_size_bytes{datname="app"} > 2^20'
+    bed.wait_until("all sizes", lambda: len(query(sizes)) == len(bed.NODES), deadlines.SERVICE_BACK)
+    assert query("pgha_disk_used_bytes > 0 and pgha_disk_free_bytes > 0")
 
 
 def test_the_live_page_is_open_to_its_networks_only(cluster: None) -> None:

@@ -1,13 +1,16 @@
 """The screen that day2/status.py prints, and every deploy at its end."""
 
+import json
 from typing import Any
 
 import pytest
 
 from pgha.facts.archive import WalRoom
+from pgha.facts.findings import Sizes
 from pgha.facts.gate import Gate
 from pgha.model.procedures import states
-from pgha.operations import status
+from pgha.model.tasks import TASKS
+from pgha.operations import run, status
 from tests.support import harness
 from tests.support.clusters import WITH_BUCKET
 
@@ -80,6 +83,32 @@ def test_status_says_when_unarchived_wal_fills_the_disk(capsys, monkeypatch) -> 
     assert "for 30 min, and the disk of node1 is full in about 4.5 hours\n" in screen
     screen = printed(capsys, facts={"PatroniStatus": {"node1": "leader", "node2": "unreachable"}})
     assert "the disk of node2 is full\n" in screen
+
+
+@pytest.mark.parametrize(
+    ("members", "line"),
+    [
+        ({"node1": "leader", "node2": "streaming"}, "Data: 3.0 GB (measured 4 min 10 s ago)"),
+        ({"node1": "streaming", "node2": "leader"}, "Data: 2 kB"),
+        ({"node1": "streaming", "node3": "leader"}, "Data: unknown"),
+        ({"node1": "replaying"}, "Data: unknown"),
+    ],
+)
+def test_status_has_the_size_of_the_primarys_data(capsys, monkeypatch, members, line) -> None:
+    large, small = Sizes({"a": 1 << 30, "b": 2 << 30}, 250), Sizes({"a": 2048})
+    sizes = {"node1": large, "node2": small, "node3": Sizes({})}
+    monkeypatch.setattr(status, "_sizes", lambda: sizes)
+    screen = printed(capsys, facts={"PatroniStatus": members, "GateState": None})
+    assert f"\n\n{line}\nLast backup: " in screen
+
+
+def test_json_has_the_size_of_each_database(capsys, monkeypatch) -> None:
+    monkeypatch.setattr(status, "_sizes", lambda: {"node1": Sizes({"a": 1, "b": 2}, 7)})
+    monkeypatch.setattr(run, "task", lambda: TASKS["status"])
+    monkeypatch.setattr(run, "is_given", lambda *option: option == ("verify_format", "json"))
+    facts = {"PatroniStatus": {"node1": "leader"}, "RunningVersions": {}}
+    data = json.loads(printed(capsys, facts=facts))["data"]
+    assert data == {"bytes": 3, "databases": {"a": 1, "b": 2}, "age_seconds": 7}
 
 
 def test_status_does_not_guess(capsys: pytest.CaptureFixture[str]) -> None:

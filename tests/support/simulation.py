@@ -28,6 +28,7 @@ from pgha.facts.additions import Additions
 from pgha.facts.bucket import Claim
 from pgha.facts.environment import HostEnvironment
 from pgha.facts.files import ComponentState, UnitState
+from pgha.facts.findings import Sizes
 from pgha.facts.foreign import ForeignSoftware
 from pgha.facts.gate import Gate
 from pgha.facts.host import DataDirectory, HostIdentity
@@ -179,6 +180,9 @@ class Simulation:
 
     def MemberFindings(self, _: str, **__: Any) -> None:
         return None
+
+    def DatabaseSizes(self, _: str) -> Sizes:
+        return Sizes({})
 
     def WalDisk(self, _: str, **__: Any) -> None:
         return None

@@ -1,13 +1,13 @@
-"""Write the findings for node_exporter's textfile collector."""
+"""Write the findings and the sizes of the databases for node_exporter's textfile collector."""
 
 import time
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from itertools import count
 from pathlib import Path
 
 from ..common import files
-from . import survey, trial
+from . import sizes, survey, trial
 from .model import METRICS, Finding, Settings
 
 SECONDS = 20
@@ -27,7 +27,7 @@ def export(settings: Settings) -> None:
         if has_databases:
             of_start = [each for each in report.findings if each.subject == trial.SUBJECT]
         findings = [*report.findings, *of_databases, *of_start]
-        files.replace(Path(METRICS), text(findings, time.time()))
+        files.replace(Path(METRICS), text(findings, time.time()) + size_text(sizes.last()))
         time.sleep(SECONDS)
 
 
@@ -36,8 +36,7 @@ def text(findings: Iterable[Finding], now: float) -> str:
     for each in findings:
         if each.level != "ok":
             subject = " in ".join(filter(None, (each.subject, each.database)))
-            escaped = subject.replace("\\", r"\\").replace('"', r"\"").replace("\n", r"\n")
-            subjects[each.kind, each.level].add(escaped)
+            subjects[each.kind, each.level].add(_escaped(subject))
     lines = [
         "# HELP pgha_findings_timestamp_seconds When this member was last checked.",
         "# TYPE pgha_findings_timestamp_seconds gauge",
@@ -51,3 +50,19 @@ def text(findings: Iterable[Finding], now: float) -> str:
         ),
     ]
     return "\n".join(lines) + "\n"
+
+
+def size_text(databases: Mapping[str, int]) -> str:
+    lines = [
+        "# HELP pgha_database_size_bytes The size of a database on this member.",
+        "# TYPE pgha_database_size_bytes gauge",
+        *(
+            f'pgha_database_size_bytes{{datname="{_escaped(name)}"}} {size}'
+            for name, size in databases.items()
+        ),
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def _escaped(label: str) -> str:
+    return label.replace("\\", r"\\").replace('"', r"\"").replace("\n", r"\n")

@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 PROGRAM, SETTINGS = "/usr/local/bin/pgha-findings", "/etc/pgha/findings.json"
 STATE = "/var/lib/pgha-pages"
 METRICS = "/run/pgha-findings/metrics"
+SIZES = "/run/pgha-findings/sizes.json"
 VERIFICATION = "pgha-verify-pages"
 LEVELS = ("failed", "warning", "ok")
 

@@ -68,9 +68,15 @@ def reason(messages: str) -> str:
     return error[1] if error else messages.strip().partition("\n")[0] or "no error message"
 
 
-def value(settings: Settings, query: str, database: str = "postgres") -> Any:
+def value(
+    settings: Settings,
+    query: str,
+    database: str = "postgres",
+    seconds: float | None = SCRIPT_SECONDS,
+) -> Any:
     """Return the JSON result of a query, or None without one (NoAnswer)."""
-    done = run(settings, ["psql", "-XAtq", "--set=ON_ERROR_STOP=1"], query, PGDATABASE=database)
+    psql = ["psql", "-XAtq", "--set=ON_ERROR_STOP=1"]
+    done = run(settings, psql, query, seconds, PGDATABASE=database)
     if done.returncode:
         raise NoAnswer(reason(done.stderr))
     return json.loads(done.stdout.strip() or "null")

@@ -5,14 +5,14 @@ from collections.abc import Callable
 from threading import Thread
 
 from ..common import mounts
-from . import metrics, readiness, rewind
+from . import metrics, readiness, rewind, sizes
 from .model import Settings
 
 RETRY_SECONDS = 20
 
 
 def run(settings: Settings) -> None:
-    parts: list[Callable[[Settings], None]] = [rewind.repair]
+    parts: list[Callable[[Settings], None]] = [rewind.repair, sizes.watch]
     if settings.failover["is_tested"]:
         parts.append(readiness.watch)
     if settings.has_metrics:

@@ -37,7 +37,7 @@ def _look(task: str, folders: Sequence[str], is_json: bool, exclude: Sequence[st
 @folders_argument
 @json_option
 def status(folders: Sequence[str], is_json: bool) -> None:
-    """Show the members, how to connect, and the last backup.
+    """Show the members, how to connect, data size and last backup.
 
     With FOLDERS, it prints a line for each cluster in or below them. So do `check` and `drift`.
 
