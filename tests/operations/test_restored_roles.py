@@ -208,6 +208,17 @@ def test_a_replica_counts_only_if_it_has_passed_the_archive(
     assert restored.sql(OPEN) == "kept", "an earlier target does not show that it is current"
 
 
+@pytest.mark.parametrize("lock", ["NOLOGIN", "VALID UNTIL '2020-01-01'", "CONNECTION LIMIT 0"])
+def test_a_lock_on_any_replica_stays(live: Server, restored: Restored, lock: str) -> None:
+    restored.start()
+    restored.sql(f"ALTER ROLE app {lock}")
+    (restored.data / "standby.signal").touch()
+    stop(restored)
+    restored.start()
+    restored.carry_over(restored.replace(live.home / "backup"))
+    assert restored.sql(OPEN) == "kept"
+
+
 def test_the_end_of_the_archive_has_the_last_roles_of_a_lost_cluster(restored: Restored) -> None:
     assert restored.carry_over(None, target="latest") == []
     assert "manual" in restored.sql(OPEN).split()

@@ -47,11 +47,16 @@ BEGIN
     COPY saved FROM PROGRAM
         'rows=$({cipher} -d -in "$PGHA_WORK/{saved}" 2>/dev/null) && printf %s "$rows"; true';
     versions := ARRAY(SELECT version FROM saved WHERE name IS NULL);
+    CREATE TEMP TABLE doubtful AS SELECT * FROM saved WHERE replayed <= {end};
     DELETE FROM saved WHERE name IS NULL OR replayed <= {end};
     IF NOT EXISTS (SELECT FROM saved) THEN
         INSERT INTO saved SELECT version, name, login,
             CASE WHEN {is_newest} THEN password END, expiry, sessions, rights, {end}
         FROM restored WHERE {is_newest} OR name = ANY ({logins});
+        -- A replica that may be outdated can only lock a role.
+        UPDATE saved s SET login = s.login AND d.login, expiry = least(s.expiry, d.expiry),
+            sessions = CASE d.sessions WHEN 0 THEN 0 ELSE s.sessions END
+        FROM doubtful d WHERE d.name = s.name AND NOT {is_newest};
     ELSIF {source} = ANY (versions) THEN
         -- An undo keeps the roles that are unchanged since the restore, and those that it removed.
         UPDATE saved s SET login = r.login, password = coalesce(r.password, s.password),
