@@ -33,6 +33,7 @@ SELECT coalesce((
         'seconds', extract(epoch FROM now() - xact_start)::int, 'pid', pid, 'role', usename)
     FROM pg_stat_activity
     WHERE backend_type = 'client backend' AND xact_start IS NOT NULL AND pid <> pg_backend_pid()
+    AND (application_name, usename) <> ('pgha-findings', current_user)
     ORDER BY xact_start LIMIT 1), 'null')
 """
 
