@@ -29,7 +29,7 @@ if run.first_of(inventory):
         if isinstance(role, dict) and role.get("state") == "absent":
             raise ClusterError(
                 f"the role {name} is absent in postgresql_roles, so deploys drop it",
-                f"Remove its state, and deploy, if {name} should log in.",
+                f'If {name} should log in, remove its "state": "absent", and deploy.',
             )
         text = store.text(secrets, name)
     logger.warning(f"printing secrets from {secrets_source().name} on stdout")

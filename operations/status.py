@@ -39,7 +39,7 @@ from pgha.operations.util.screen import operation_name
 # Longer lists of changes are only counted: pyinfra's own table above has all of them.
 LISTED_CHANGES = 10
 WIDTH = 96
-OLD_SECONDS = 20  # from this age on, the status shows that of a test or a measurement
+OLD_SECONDS = 20  # the status prints the age of older tests and measurements
 BACKLOG_SECONDS = 120  # PostgreSQL retries failed archiving after a minute
 BACKLOG_HINT = 'See "WAL is not archived" in docs/backups.md.'
 DAMAGE_HINT = "`pgha check` names the repair."
