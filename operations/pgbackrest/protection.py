@@ -20,7 +20,7 @@ from pgha.model.settings import bucket_history, bucket_protection, bucket_reques
 from pgha.model.settings.bucket_protection import BucketRepository, Protection, Send
 from pgha.model.settings.bucket_requests import Request, Response
 from pgha.model.settings.repositories import S3, AnyRepository, Azure, Gcs, Repository
-from pgha.model.settings.stores import AnyBucket, Bucket
+from pgha.model.settings.stores import AnyBucket, AzureStore, Bucket, S3Store
 from pgha.model.tls import utc_now
 from pgha.operations import operation, run
 from pgha.operations.pgbackrest import repositories
@@ -48,14 +48,14 @@ def examine(node: Node, bucket: BucketRepository, secrets: Secrets, writes: bool
     if isinstance(bucket, Gcs):
         return Protection(doubt="pgha cannot test Google Cloud Storage")
     keys = _keys(bucket, secrets)
-    return bucket_protection.examine(bucket, keys, _sender(node, bucket, keys), writes)
+    return bucket_protection.examine(bucket, keys, sender(bucket, keys, node.clock_ahead), writes)
 
 
 def deleted(node: Node, bucket: BucketRepository, secrets: Secrets) -> list[str] | None:
     """Return the backups that were deleted before their time, or None if that cannot be known."""
     if not (isinstance(bucket, S3) and bucket.keys):
         return None
-    cluster, send = node.cluster, _sender(node, bucket, _keys(bucket, secrets))
+    cluster, send = node.cluster, sender(bucket, _keys(bucket, secrets), node.clock_ahead)
     every = set[str]()
     for number in (passphrases := secrets.passphrases(bucket.name)):
         folder = bucket.path + passphrase_folder(number)
@@ -82,13 +82,17 @@ def _keys(bucket: S3 | Azure, secrets: Secrets) -> dict[str, str]:
     return {name: secrets.key(bucket.name, name).strip() for name in bucket.keys}
 
 
-def _sender(node: Node, bucket: S3 | Azure, keys: Mapping[str, str]) -> Send:
+def sender(
+    bucket: S3Store | AzureStore, keys: Mapping[str, str], clock_ahead: float, on: str | None = None
+) -> Send:
+    """Return a function that sends requests from this host, or from the one named `on`."""
+
     def send(request: Request, is_anonymous: bool = False) -> Response:
-        now = utc_now() + timedelta(seconds=node.clock_ahead)
+        now = utc_now() + timedelta(seconds=clock_ahead)
         server, port, _ = bucket_requests.address(bucket)
         text = bucket_requests.text_of(request, bucket, {} if is_anonymous else keys, now)
         output = read(
-            HttpsResponse, fresh=True, server=server, port=port, ca_file=bucket.ca_file,
+            HttpsResponse, on, fresh=True, server=server, port=port, ca_file=bucket.ca_file,
             seconds=SECONDS, _stdin=text,
         )  # fmt: skip
         return Response(output or "")

@@ -1,5 +1,6 @@
 """Which backup a restore begins with if some are known to be damaged."""
 
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -9,7 +10,9 @@ from pgha.model.errors import ClusterError
 from pgha.model.procedures import times
 from pgha.model.procedures.restore.pitr import Archive, Backup, skip_tablespaces
 from pgha.model.procedures.restore.targets import parse_target
-from pgha.operations.pgbackrest import inspection
+from pgha.model.settings.bucket_requests import Response
+from pgha.model.settings.stores import S3Store
+from pgha.operations.pgbackrest import inspection, protection
 from pgha.operations.procedures.restore.source import BackupSource, choose_path, read_tablespaces
 from tests.support import harness
 from tests.support.clusters import cluster_with
@@ -122,6 +125,40 @@ def test_present_damage_says_nothing_about_other_files(source) -> None:
 def test_latest_says_where_the_wal_of_a_bucket_ended_at_an_earlier_time() -> None:
     assert f"ends at {times.local(250)}" in chosen("latest", {}, as_of="then")[1]
     assert chosen("latest", {}, as_of="then", view="/view") == (NEW, "")
+
+
+def as_of_with(
+    monkeypatch, deleted: dict[str, int], status: int = 200, target: str = "latest"
+) -> str:
+    """Return the notes for a bucket at second 280 of 1970. Its last segment arrived at 250."""
+    markers = "".join(
+        f"<DeleteMarker><Key>pgha/archive/pgha/18-1/{key}</Key>"
+        f"<LastModified>{times.local(at)}</LastModified></DeleteMarker>"
+        for key, at in deleted.items()
+    )
+    response = Response(f"HTTP/1.1 {status}\n\n{markers}</ListVersionsResult>")
+    secrets = SimpleNamespace(repositories={"main": {"key": "a", "key_secret": "b"}})
+    monkeypatch.setattr(f"{choose_path.__module__}.load_secrets", lambda: secrets)
+    monkeypatch.setattr(protection, "sender", lambda *_: lambda _: response)
+    store = S3Store(type="s3", bucket="b", endpoint="s3.test", region="r", path="/pgha")
+    return chosen(target, {}, as_of=times.local(280), store=store, keys_name="main")[1]
+
+
+NEXT = f"{segment_name(1, 4)[:16]}/{segment_name(1, 4)}-{'0' * 40}.zst"
+
+
+@pytest.mark.parametrize("key", [NEXT, "00000002.history"])
+def test_latest_is_refused_if_the_last_wal_was_deleted_by_then(monkeypatch, key) -> None:
+    with pytest.raises(ClusterError, match="had followed, and was deleted") as refusal:
+        as_of_with(monkeypatch, {key: 270})
+    assert times.local(269) in refusal.value.hint
+    assert as_of_with(monkeypatch, {key: 270}, target="0/3000000") == ""
+
+
+@pytest.mark.parametrize("deleted", [{}, {NEXT: 281}, {"00000002.history": 240}])
+def test_other_deletions_do_not_concern_latest(monkeypatch, deleted) -> None:
+    assert as_of_with(monkeypatch, deleted) == ""
+    assert "if the cluster wrote until later" in as_of_with(monkeypatch, deleted, status=403)
 
 
 def test_the_search_for_a_restore_point_names_the_backup_that_a_gap_limits_it_to(monkeypatch):

@@ -34,14 +34,16 @@ from pgha.model.procedures.restore.pitr import (
 )
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.secrets import overlays
+from pgha.model.settings import bucket_history
 from pgha.model.settings.backups import DirectSource
 from pgha.model.settings.repositories import MAIN
-from pgha.model.settings.stores import Bucket, Store
+from pgha.model.settings.stores import Bucket, S3Store, Store
 from pgha.model.systems.versions import Feature
 from pgha.model.tasks import option
 from pgha.operations import postgresql, run, ssh_trust
-from pgha.operations.pgbackrest import claim, inspection, place, repositories
-from pgha.operations.pgbackrest.clones import SOURCE_CONFIG, USER, reading_host
+from pgha.operations.pgbackrest import claim, inspection, place, protection, repositories
+from pgha.operations.pgbackrest.clones import SOURCE, SOURCE_CONFIG, USER, reading_host
+from pgha.operations.secrets import load_secrets
 from pgha.operations.util.reading import read
 from pgha.operations.util.screen import step
 from pgha.operations.util.wait import within
@@ -68,6 +70,7 @@ class BackupSource:
     + overlay: that of the passphrase to read with, or "" if none was ever rotated
     + passphrases: the overlays of the repository, with the present one last
     + later: the overlays whose WAL follows that of `overlay`
+    + store, keys_name: where it is, and the name of its keys in the secrets
     """
 
     name: str
@@ -81,6 +84,8 @@ class BackupSource:
     overlay: str = ""
     passphrases: tuple[str, ...] = ()
     later: tuple[str, ...] = ()
+    store: Store | None = None
+    keys_name: str = ""
 
     @property
     def is_former(self) -> bool:
@@ -134,7 +139,7 @@ def own_repository(
     repository = repositories.by_number(cluster)[number]
     source = BackupSource(
         f"repository {repository.name}", place.name(cluster), cluster.stanza, number,
-        as_of=target_time(as_of), timeline=timeline,
+        as_of=target_time(as_of), timeline=timeline, store=repository, keys_name=repository.name,
     )  # fmt: skip
     source = _with_passphrase(source, repository.name, name or MAIN)
     is_sealed = number in cluster.pgbackrest.sealed
@@ -215,7 +220,7 @@ def clone_source(node: Node) -> BackupSource:
                 " the reason.",
                 hosts=[member.name],
             )
-        return repository
+        return replace(repository, store=source.store, keys_name=SOURCE)
     reader = f"{USER}@{source.address}"
     if repository.as_of and read(ReaderLogin, member.name, True, reader=reader):
         return _with_view(repository, reader)
@@ -295,7 +300,7 @@ def choose_path(
     """
     every, now = backups["backups"], backups["now"]
     path = find_path(target, every, archive, now)
-    notes = _end_of_bucket(source, target, archive)
+    notes = _end_of_bucket(source, target, archive, now)
     if target.kind == "name" and any(b.stop_time < path.backups[-1].stop_time for b in every):
         notes.append(
             f"the search for this point begins with backup {path.backups[-1].label}, since later"
@@ -324,17 +329,50 @@ def choose_path(
     return path, notes
 
 
-def _end_of_bucket(source: BackupSource, target: Target, archive: Archive) -> list[str]:
-    """Return a note on where `latest` ends. Unlike a view, a bucket hides what was deleted."""
+def _end_of_bucket(source: BackupSource, target: Target, archive: Archive, now: float) -> list[str]:
+    """Refuse `latest` if its last WAL was deleted, or return a note if that cannot be known.
+
+    Unlike a view, pgBackRest's reading of a bucket hides what was deleted by that time. Recovery
+    itself fails if it ends before any other target.
+    """
     if target.kind != "latest" or not source.as_of or source.view:
         return []
     last = max(segments_of(archive, timeline_history(archive, archive.timeline)), default="")
     at = source.read(ArchiveTime, archive=archive.path, segment=last) if last else None
     end = f"at {times.local(at)}" if at else f"with segment {last or 'none'}"
-    return [
-        f"the WAL that the bucket had as of {source.as_of} ends {end}; if the cluster wrote until"
-        f" later, that WAL was deleted by then, and an earlier {option('as_of')} has it"
-    ]
+    problem = f"the WAL that the bucket had as of {source.as_of} ends {end}"
+    if (deleted := _deleted_wal(source, archive, last, now)) is None:
+        return [
+            f"{problem}; if the cluster wrote until later, that WAL was deleted by then, and an"
+            f" earlier {option('as_of')} has it"
+        ]
+    # What was deleted before the last segment arrived, such as a stray timeline, did not follow it.
+    # pgBackRest compares whole seconds.
+    until = times.parse(source.as_of).at
+    if lost := [(int(when), name) for when, name in deleted if (at or 0) <= int(when) <= until]:
+        when, name = min(lost)
+        raise ClusterError(
+            f"cannot recover to latest: {problem}, but {name} had followed, and was deleted",
+            f"Use {option('as_of', times.local(when - 1))}, just before the deletion. To do"
+            " without that WAL, name a time or an LSN as the target.",
+        )
+    return []
+
+
+def _deleted_wal(
+    source: BackupSource, archive: Archive, last: str, now: float
+) -> list[tuple[float, str]] | None:
+    """Only S3 lists deletions. The requests for that need keys, which a role of a host lacks."""
+    store = source.store
+    if not (isinstance(store, S3Store) and store.keys) or source.later:
+        return None
+    keys = load_secrets().repositories.get(source.keys_name, {})
+    if not keys.keys() >= store.keys.keys():
+        return None
+    keys = {name: keys[name].strip() for name in store.keys}
+    send = protection.sender(store, keys, now - time.time(), source.host)
+    path = f"{store.path}{overlays.folder(source.overlay)}/{archive.path}"
+    return bucket_history.deleted_wal(path, last, send)
 
 
 def ignored(archive: Archive) -> list[str]:
