@@ -422,3 +422,45 @@ def test_follows_a_timeline_without_history_if_the_backup_is_on_it(sandbox: Sand
         assert f"selected new timeline ID: {own + 1}" in sandbox.log
     finally:
         sandbox.sh(f"mv kept archive/{history}")
+
+
+def test_a_name_that_was_used_twice_since_a_backup_is_refused() -> None:
+    def point(name: str) -> None:
+        made.sql(f"SELECT pg_create_restore_point('{name}')")
+        segment = made.sql("SELECT pg_walfile_name(pg_switch_wal())")
+        made.sh(f"until [ -e archive/{segment} ]; do sleep 0.05; done")
+
+    def recover(name: str, *backups: str) -> str:
+        made.remove_restore()
+        return made.run("recover", Target("name", name), backups=backups, follow="2")
+
+    with temporary_home() as home:
+        made = Sandbox(home)
+        made.start()
+        try:
+            made.back_up("one")
+            point("release")
+            point("release 2")
+            made.stop()
+            made.sh("touch data/standby.signal")
+            made.start()
+            made.sql("SELECT pg_promote()")
+            point("release")
+            refusal = recover("release", "one")
+            assert refusal.startswith("1 ")
+            assert 'several restore points have the name "release"' in refusal
+            assert not (made.work / "mark").exists()
+            places = refusal.rpartition("oldest first: ")[2].splitlines()[0].split(", ")
+            assert len(places) == 2
+            for lsn in places:
+                made.remove_restore()
+                assert made.run("recover", Target("lsn", lsn), follow="2").startswith("0 ")
+                assert f'(LSN) "{lsn}"' in made.log
+            assert recover("release 2", "one").startswith("0 ")
+            assert not (made.restored / "pgha-points").exists()
+            made.back_up("two")
+            point("release")
+            assert recover("release", "two", "one").startswith("0 ")
+            assert made.mark == "reached with two"
+        finally:
+            made.sh("pg_ctl -D data -m immediate stop", check=False)

@@ -47,6 +47,7 @@ case "$*" in
         [ ! -e refuse ] && mkdir -p work/data/base && echo "$*" >restored || exit 1
         [ ! -e hang ] || exec sleep 60
         cp version work/data/PG_VERSION
+        echo 'START WAL LOCATION: 0/9000028 (file 000000010000000000000009)' >work/data/backup_label
         printf '%s\n' "work_mem = '9MB'" 'port = 1' 'Own.name = 2' >work/data/postgresql.conf
         ;;
     *archive-get*)
@@ -120,6 +121,7 @@ class RestoreTest:
             "pg_ctl": PG_CTL,
             "psql": PSQL,
             "pg_dump": PG_DUMP,
+            "pg_waldump": "#!/bin/sh\n[ ! -e records ] || cat records\n",
             "pg_amcheck": "#!/bin/sh\n[ ! -e damaged ]\n",
             "pg_controldata": PG_CONTROLDATA,
             "postgres": "#!/bin/sh\nprintf 'work_mem\\tuser\\nport\\tpostmaster\\n'\n",
@@ -538,7 +540,16 @@ def test_only_a_restore_point_that_is_not_in_the_wal_is_searched_in_an_older_bac
     done = restore_test.call(
         "dump", "x", "app", "", "", "recovery_target_name = 'a'", "1", LABEL, "20250101-010000F"
     )
-    assert ("earlier restore point" if fault else "no backup leads") in done.stderr
+    reasons = {"": "no backup leads", "unreachable": "to search for the restore point"}
+    assert reasons.get(fault, "earlier restore point") in done.stderr
+
+
+def test_no_table_is_dumped_at_one_of_two_restore_points(restore_test: RestoreTest) -> None:
+    line = "rmgr: XLOG lsn: 0/0{}000028, prev 0/08000000, desc: RESTORE_POINT before\n"
+    (restore_test.folder / "records").write_text(line.format("9") + line.format("A"))
+    done = dump(restore_test, "items")
+    assert (done.returncode, "oldest first: 0/9000028, 0/A000028" in done.stderr) == (1, True)
+    assert not (restore_test.work / "dumps/app.dump").exists()
 
 
 def test_an_upgrade_test_needs_all_wal(restore_test: RestoreTest) -> None:

@@ -24,7 +24,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from . import checks, dump, lending, tools
+from . import checks, dump, lending, points, tools
 from .cluster import MISSED
 from .copy import Copy
 from .repository import Backup, Repository, older_timeline
@@ -88,6 +88,9 @@ def _leads_to(copy: Copy, label: str, target: str) -> bool:
     with suppress(tools.ProgramFailure):
         # The user sees the output: PostgreSQL reports only errors that end it.
         copy.restore(label, f"{target}\nlog_min_messages = fatal")
+        if name := re.search(r"recovery_target_name *= *'(.*)'", target):
+            timeline = "".join(re.findall(r"recovery_target_timeline = '(.*)'", target))
+            points.require_unique(name[1], timeline, copy.data, [copy.program, "wal"])
         if copy.recover("-l", log):
             return True
         errors = log.read_text(errors="replace")

@@ -17,7 +17,7 @@ import sys
 import time
 from pathlib import Path
 
-from . import intruder, isolation, promoted, tools
+from . import intruder, isolation, points, promoted, tools
 from .state import Restore
 
 NOT_IN_ARCHIVE = 3  # the exit status
@@ -44,7 +44,7 @@ def recover(restore: Restore) -> None:
         label, _, own_last = backup.partition("=")
         last = own_last or last
         if restore.mark != f"restored {label}":
-            _restore_backup(restore, label)
+            _restore_backup(restore, label, last)
         if not restore.target or _reaches_target(restore, last):
             restore.set_mark(f"reached with {label}")
             return
@@ -53,7 +53,7 @@ def recover(restore: Restore) -> None:
     sys.exit(NOT_IN_ARCHIVE)
 
 
-def _restore_backup(restore: Restore, label: str) -> None:
+def _restore_backup(restore: Restore, label: str, last: str) -> None:
     data = restore.data
     restore.log(f"restoring {label}")
     # Left over if the host went down during a recovery. No PostgreSQL uses this data now.
@@ -78,6 +78,9 @@ def _restore_backup(restore: Restore, label: str) -> None:
     # Patroni writes every recovery_target_* to postgresql.conf, even empty ones. PostgreSQL counts
     # an empty one as a second target and refuses to start.
     _delete_lines(data / "postgresql.conf", "^ *(?i:recovery_target)")
+    if restore.target.startswith("recovery_target_name="):
+        name = restore.target.partition("=")[2]
+        points.require_unique(name, restore.follow, data, [restore.program, "get"], last)
     (data / "recovery.signal").touch()
     restore.set_mark(f"restored {label}")
     restore.log(f"restored {label}")
