@@ -673,3 +673,51 @@ def test_late_writes_to_large_objects_are_noticed_after_a_failed_way_back(sides,
     sql(sides.source, "SELECT lo_from_bytea(8, 'late')")
     with pytest.raises(ClusterError, match="they have changed in the source since the switch"):
         sides.switch(to_cluster=False)
+
+
+@pytest.mark.parametrize("killed_in", ["_run_each", "_pipe", "_properties"])
+def test_late_writes_to_large_objects_are_noticed_after_a_killed_way_back(
+    sides, monkeypatch, killed_in
+):
+    create = "SELECT lo_from_bytea(n, 'x') FROM generate_series(7, 9) n"
+    sql(sides.source, as_owner(OWNER, f"{CHECKED} {create}"))
+    assert sides.begin() == 0
+    sides.switch()
+    sql(sides.target, "SELECT lo_put(7, 0, 'y'), lo_unlink(8), lo_from_bytea(10, 'new')")
+
+    def kill(*_):
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(remainder, killed_in, kill)
+        with pytest.raises(KeyboardInterrupt):
+            sides.switch(to_cluster=False)
+    writable = "SET default_transaction_read_only = off;"
+    late = [("SELECT lo_put(9, 0, 'z')", "SELECT lo_put(9, 0, 'x')")]
+    if killed_in == "_properties":  # an object that the killed run has copied
+        late.append(("SELECT lo_put(7, 0, 'z')", "SELECT lo_put(7, 0, 'y')"))
+    for write, undo in late:
+        sql(sides.source, writable + write)
+        with pytest.raises(ClusterError, match="they have changed in the source since the switch"):
+            sides.switch(to_cluster=False)
+        sql(sides.source, writable + undo)
+    sql(sides.target, "SELECT lo_put(10, 0, 'N')")
+    sides.switch(to_cluster=False)
+    contents = "SELECT oid, encode(lo_get(oid), 'escape') FROM pg_largeobject_metadata ORDER BY 1"
+    assert sql(sides.source, contents).split() == ["7|y", "9|x", "10|New"]
+
+
+def test_a_large_object_that_changes_during_its_copy_is_left_to_the_next_pass(sides, monkeypatch):
+    sql(sides.source, as_owner(OWNER, f"{CHECKED} SELECT lo_from_bytea(7, 'x')"))
+    assert sides.begin() == 0
+    pipe = remainder._pipe
+
+    def change_first(*arguments):
+        monkeypatch.setattr(remainder, "_pipe", pipe)
+        sql(sides.source, "SELECT lo_put(7, 0, 'y')")
+        pipe(*arguments)
+        assert sql(sides.target, "SELECT count(*) FROM pg_largeobject_metadata") == "0"
+
+    monkeypatch.setattr(remainder, "_pipe", change_first)
+    sides.switch()
+    assert sql(sides.target, "SELECT encode(lo_get(7), 'escape')") == "y"

@@ -49,6 +49,7 @@ class State:
     + has_way_back: after the switch, the source receives the changes
     + left_behind: the names of --without at the last switch, or for a dump. 0.6.0 has saved None.
     + large_objects: their checksum on the side that the last switch has closed, or ""
+    + in_transit: what that checksum leaves out while objects are replaced: both versions of each
     + is_canceled: the copy is about to be dropped
     + left_out: the entries of the source's schema that the copy does without
     + may_connect: the roles that get CONNECT again when a dump is complete
@@ -66,6 +67,7 @@ class State:
     has_way_back: bool = False
     left_behind: list[str] | None = None
     large_objects: str = ""
+    in_transit: list[str] = field(default_factory=list)
     is_canceled: bool = False
     excluded_schemas: list[str] = field(default_factory=list)
     excluded_extensions: list[str] = field(default_factory=list)

@@ -49,6 +49,11 @@ SELECT oid, sha256(lo_get(oid)) AS hash, pg_get_userbyid(lomowner) AS owner,
         FROM aclexplode(nullif(lomacl, '{}')) WHERE grantee <> lomowner) AS grants
 FROM pg_largeobject_metadata
 """
+# Only the versions that were compared. What has changed since is left to the next pass.
+SEND_OBJECTS = """
+COPY (SELECT oid, data FROM pg_largeobject_metadata, lo_get(oid) data
+    WHERE oid = ANY ({0}) AND (oid, sha256(data)) IN (SELECT * FROM unnest({0}, {1}))) TO STDOUT
+"""
 LOAD_OBJECTS = (
     "CREATE TEMP TABLE objects (id oid, data bytea)",
     "COPY pg_temp.objects FROM STDIN",
@@ -183,8 +188,15 @@ def _objects(session: Session, where: str = "") -> dict[int, Any]:
     return {int(row["oid"]): row for row in session.rows(OBJECTS + where)}
 
 
-def _checksum(objects: Mapping[int, Any]) -> str:
-    contents = sorted((oid, row["hash"]) for oid, row in objects.items())
+def _version(row: Any) -> str:
+    return f"{row['oid']} {row['hash']}"
+
+
+def _checksum(objects: Mapping[int, Any], without: Sequence[str] = ()) -> str:
+    skipped = {*without}
+    contents = sorted(
+        (n, row["hash"]) for n, row in objects.items() if _version(row) not in skipped
+    )
     return hashlib.sha256(repr(contents).encode()).hexdigest()
 
 
@@ -192,7 +204,7 @@ def require_no_late_writes(move: Move) -> None:
     """Refuse to lose what clients have written to large objects, which no trigger can prevent."""
     with _naming([LARGE_OBJECTS]):
         saved = move.state.large_objects
-        if saved and saved != _checksum(_objects(move.follower.session)):
+        if saved and saved != _checksum(_objects(move.follower.session), move.state.in_transit):
             problem = f"they have changed in {move.follower} since the switch"
             advice = (
                 f"Stop the clients of {move.follower}, and repeat their writes in {move.writer}."
@@ -216,35 +228,38 @@ def _copy_large_objects(move: Move, is_final: bool) -> None:
         grants = {(alias.get(name, name), *rest) for name, *rest in row["grants"]}
         return row["hash"], row["comment"], owner, {each for each in grants if each[0] != owner}
 
-    def compare() -> tuple[dict[int, Any], list[int], list[int]]:
+    def compare() -> tuple[dict[int, Any], list[int], dict[int, Any]]:
         """Return the writer's objects, those that the follower lacks, and its outdated ones."""
         ours, theirs = _objects(old), _objects(new)
         same = {
             n for n in ours.keys() & theirs.keys() if described(ours[n]) == described(theirs[n])
         }
-        return ours, sorted(ours.keys() - same), sorted(theirs.keys() - same)
+        return ours, sorted(ours.keys() - same), {n: theirs[n] for n in theirs.keys() - same}
 
     objects, missing, outdated = compare()
     is_watched = bool(move.state.large_objects)
     in_follower = {oid: objects[oid] for oid in objects.keys() - missing}
     if is_watched and (missing or outdated):
         require_no_late_writes(move)
-        move.state.large_objects = ""
+        # If this run is killed, the next one can still tell its copies from the writes of clients.
+        replaced = [*outdated.values(), *(objects[oid] for oid in missing)]
+        move.state.large_objects = _checksum(in_follower)
+        move.state.in_transit = [*map(_version, replaced)]
         move.primary.save(move.state)
     if outdated:
         _require_replaceable(move, LARGE_OBJECTS)
         _run_each(new, [f"SELECT lo_unlink({oid})" for oid in outdated])
     if missing:
         where = f"WHERE oid = ANY ({array(missing, 'oid')})"
-        chosen = f"pg_largeobject_metadata {where}"
-        _pipe(move, f"COPY (SELECT oid, lo_get(oid) FROM {chosen}) TO STDOUT", LOAD_OBJECTS)
-        copied = _objects(new, where)  # the writer may have changed them since the comparison
-        in_follower |= copied
+        hashes = array([objects[oid]["hash"] for oid in missing], "bytea")
+        _pipe(move, SEND_OBJECTS.format(array(missing, "oid"), hashes), LOAD_OBJECTS)
+        copied = _objects(new, where)
+        in_follower |= {oid: objects[oid] for oid in copied}
         _run_each(new, [sql for oid in copied for sql in _properties(objects[oid], role)])
     if is_final and (missing or outdated) and any(compare()[1:]):
         raise refusal("they differ after a copy", [LARGE_OBJECTS], "Stop what changes them.")
     if is_final or is_watched:  # saved with the switch
-        move.state.large_objects = _checksum(in_follower)
+        move.state.large_objects, move.state.in_transit = _checksum(in_follower), []
     if is_watched:  # and now, because the switch can still fail
         move.primary.save(move.state)
 
