@@ -67,7 +67,7 @@ def link(server, without_scan=False, script=None):
     for version in (18, 19):
         script = script.replace(f"/usr/lib/postgresql/{version}/bin", str(server.bin))
     if without_scan:
-        script = script.replace("    refuse_owners_code\n", "\n")
+        script = script.replace("    check_again\n", "\n")
     arguments = ["link", server.data, server.home / "new", server.home]
     return subprocess.run(
         ["sh", "-c", script, "sh", *arguments], env={"HOME": str(server.home), **PATH}, cwd="/",
@@ -270,3 +270,17 @@ def apply(code, **case):
     outcome = harness.run(databases.apply, {"cluster": cluster, "facts": facts, **case})
     assert outcome.refusal is None
     return harness.stdin(outcome.commands[0])
+
+
+def test_rows_that_come_after_the_last_check_of_the_run_stop_the_upgrade(server):
+    server.sql("CREATE UNLOGGED TABLE empty (); CREATE UNLOGGED TABLE cache AS SELECT 7 AS id")
+    done = link(server)
+    assert done.returncode == 1
+    assert done.stderr.endswith('would lose their rows:\n"public.cache in postgres"\n')
+    server.start()
+    assert server.sql("TABLE cache") == "7"
+    bare = BARE | {"MajorProgress": {"plan": None}}
+    options = {"lose_unlogged_rows": "yes"}
+    case = {"arguments": {"role": "replicas"}, "facts": bare, "options": options}
+    done = link(server, script=harness.run(members.start, case).files[PG_UPGRADE])
+    assert done.returncode == 0, done.stderr

@@ -149,6 +149,26 @@ def test_code_that_comes_after_the_plan_leaves_the_old_cluster() -> None:
     assert re.search(ALL_PASSED, pgha("check"))
 
 
+def test_unlogged_rows_of_a_direct_client_stay_in_the_old_cluster() -> None:
+    """The row arrives just before the stop of PostgreSQL, after the last check of the run."""
+    make_upgradable()
+    primary, wrapper = bed.primary(), "/usr/local/bin/systemctl"
+    late = "runuser -u postgres -- psql -Xq app -c 'INSERT INTO scratch VALUES (7)'"
+    script = f"""#!/bin/sh
+[ "$*" != 'disable --quiet --no-reload patroni' ] || {late} || exit 1
+exec /usr/bin/systemctl "$@"
+"""
+    bed.on(primary, f"cat >{wrapper} && chmod 755 {wrapper}", True, script)
+    try:
+        output = pgha(*MAJOR, *CONFIRM, status=1)
+    finally:
+        bed.on(primary, f"rm {wrapper}")
+    assert "public.scratch in app" in output
+    assert "PostgreSQL 17, with all writes" in output
+    assert bed.sql(primary, "\\c app\nTABLE scratch").endswith("7")
+    bed.sql(primary, "\\c app\nTRUNCATE scratch")
+
+
 def test_an_open_transaction_cancels_it() -> None:
     make_upgradable()
     with bed.connect(bed.POOLED) as connection, connection.transaction():

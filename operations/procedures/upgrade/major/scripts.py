@@ -9,6 +9,7 @@ from pgha.agents.restore.isolation import NO_WORKERS, PRIVATE, as_options
 from pgha.agents.upgrade.member import Settings
 from pgha.facts.as_owner import AS_OWNER
 from pgha.facts.owners_code import CodeInUpgrade
+from pgha.facts.unlogged import UnloggedTables
 from pgha.model.cluster import ARCHIVE_GET, ARCHIVE_PUSH, CREATE_REPLICA, SOCKET_DIR, Cluster, Node
 from pgha.model.procedures.upgrade.major import UNIT, WORK, MajorPlan, at_version
 from pgha.model.secrets import Secrets
@@ -56,6 +57,7 @@ def pg_upgrade(old: Node, new: int) -> File:
         port=old.cluster.postgresql.port, bundle=BUNDLE, log=LOG,
         private=" ".join(as_options(PRIVATE)), no_workers=" ".join(as_options(NO_WORKERS)),
         owners_code=CodeInUpgrade.query, anyway=run.options().anyway,
+        unlogged_tables=UnloggedTables.query, may_lose_rows=run.options().lose_unlogged_rows,
     )  # fmt: skip
     return File(PG_UPGRADE, content, mode="755")
 
