@@ -136,8 +136,10 @@ def _run_trials(
             )
             say(str(result))
             results.append((result, load.writes))
-            path.with_suffix(".json").write_text(report.document(name, [r for r, _ in results]))
-            path.with_suffix(".html").write_text(report.html(name, results))
+            # This stays the report if the cluster does not recover from the next fault.
+            trials, rest = [r for r, _ in results], [each.name for each in faults[len(results) :]]
+            path.with_suffix(".json").write_text(report.document(name, trials, rest))
+            path.with_suffix(".html").write_text(report.html(name, results, rest))
     say(f"report: {path}.html and {path}.json")
     return [result for result, _ in results]
 

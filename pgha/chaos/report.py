@@ -63,19 +63,23 @@ def chart(writes: Sequence[Write], trial: Trial) -> Chart:
     )
 
 
-def html(cluster: str, drills: Sequence[tuple[Trial, Sequence[Write]]]) -> str:
+def html(
+    cluster: str, drills: Sequence[tuple[Trial, Sequence[Write]]], unfinished: Sequence[str] = ()
+) -> str:
     """Return the report as an HTML document that needs no other file."""
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(FOLDER), autoescape=True, trim_blocks=True,
         lstrip_blocks=True, undefined=jinja2.StrictUndefined,
     )  # fmt: skip
     charts = [(trial, FAULTS[trial.fault], chart(writes, trial)) for trial, writes in drills]
-    return environment.get_template("drill.html.j2").render(cluster=cluster, drills=charts)
+    template = environment.get_template("drill.html.j2")
+    return template.render(cluster=cluster, drills=charts, unfinished=unfinished)
 
 
-def document(cluster: str, trials: Sequence[Trial]) -> str:
-    """Return the report as JSON."""
-    passed = all(trial.passed for trial in trials)
+def document(cluster: str, trials: Sequence[Trial], unfinished: Sequence[str] = ()) -> str:
+    """Return the report as JSON. `unfinished` are the requested faults without a result."""
+    passed = all(trial.passed for trial in trials) and not unfinished
+    drills = [asdict(trial) for trial in trials]
     return json.dumps(
-        {"cluster": cluster, "ok": passed, "drills": [asdict(trial) for trial in trials]}, indent=2
+        {"cluster": cluster, "ok": passed, "unfinished": unfinished, "drills": drills}, indent=2
     )

@@ -9,6 +9,7 @@ SELECT c.oid::int8 AS id, c.oid::regclass::text AS name,
     (SELECT 'ROW(' || string_agg(format('t.%I', attname), ', ' ORDER BY array_position(conkey, attnum)) || ')::text'
         FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey)) AS key,
     ARRAY(SELECT relfilenode::int8 FROM pg_class WHERE oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid)))) AS files,
+    EXISTS (SELECT FROM pg_class WHERE oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid))) AND relpersistence = 'u') AS is_unlogged,
     (SELECT jsonb_agg(jsonb_build_object('number', attnum, 'name', attname, 'is_key', attnum = ANY (conkey)))
         FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) AS columns
 FROM pg_class c LEFT JOIN pg_constraint ON conrelid = c.oid AND contype = 'p' WHERE relkind IN ('r', 'p');
@@ -109,7 +110,8 @@ RETURNS TABLE (name text, old_name text, was_key bool, equals text, is_inserted 
 $$;
 
 CREATE FUNCTION pg_temp.obstacle(shape jsonb) RETURNS text LANGUAGE sql AS $$
-    SELECT CASE WHEN shape ->> 'key' IS NULL THEN 'it has no primary key'
+    SELECT CASE WHEN (shape -> 'is_unlogged')::bool THEN 'backups have no rows of unlogged tables'
+        WHEN shape ->> 'key' IS NULL THEN 'it has no primary key'
         WHEN pg_temp.today(shape) IS NULL THEN 'it was dropped later'
         WHEN (SELECT bool_or(was_key = (equals IS NULL)) OR count(equals) = 0 FROM pg_temp.columns(shape))
         THEN 'its primary key has changed since then' END

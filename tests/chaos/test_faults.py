@@ -302,3 +302,11 @@ def test_json_report_tells_whether_all_trials_passed() -> None:
     failed = evaluated("patroni-killed", acknowledged(1, 2), (1, 2))
     assert json.loads(report.document("pgha", [passed]))["ok"] is True
     assert json.loads(report.document("pgha", [passed, failed]))["ok"] is False
+
+
+def test_the_report_of_an_unfinished_drill_is_not_ok() -> None:
+    writes = acknowledged(1, 2)
+    passed = evaluated("patroni-killed", writes)
+    document = json.loads(report.document("pgha", [passed], ["switchover"]))
+    assert (document["ok"], document["unfinished"]) == (False, ["switchover"])
+    assert "have no result: switchover" in report.html("pgha", [(passed, writes)], ["switchover"])

@@ -130,3 +130,9 @@ def test_the_order_of_what_an_index_needs_does_not_matter():
     )
     plan = contents.plan(entries, {(1259, oid) for oid in (2, 3, 5, 6)}, set(), set())
     assert [entry.number for entry in plan.required] == [2, 3, 5, 6, 7]
+
+
+def test_no_lost_rows_are_searched_in_an_unlogged_table(scene):
+    scene.happen("CREATE UNLOGGED TABLE cache (id int PRIMARY KEY)", "DELETE FROM cache")
+    with pytest.raises(ClusterError, match="backups have no rows of unlogged tables"):
+        scene.lost_rows("cache")

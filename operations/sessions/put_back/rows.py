@@ -129,7 +129,10 @@ def _save_versions(copy: Database, live: Database, texts: Sequence[str]) -> list
         elif each["id"] in named:
             raise ClusterError(
                 f"cannot find the lost rows of {each['name']}: {problem}",
-                "Use --put-back instead of --lost-rows for the whole table, or --load for a copy.",
+                "Name only logged tables or partitions."
+                if each["is_unlogged"]
+                else "Use --put-back instead of --lost-rows for the whole table, or --load for a"
+                " copy.",
             )
         elif each["is_only_read"]:
             tell(f"Warning: cannot find keys of {each['name']} that were used again: {problem}.")

@@ -15,6 +15,8 @@ def require_all_wal(copy: Copy, label: str, newest: str) -> None:
 
 
 def require_no_damage(copy: Copy, label: str) -> None:
+    # pg_amcheck skips a database that accepts no connections.
+    copy.sql("-c", "UPDATE pg_database SET datallowconn = true WHERE datname <> 'template0'")
     for database in copy.sql("-c", copy.list_databases).split():
         copy.sql("-d", database, stdin=END_PREPARED)
         # Outside pg_catalog, a user's function could take the place of one of amcheck.

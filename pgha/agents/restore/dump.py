@@ -9,6 +9,16 @@ MOVE = r"""SELECT format('ALTER TABLE %s SET SCHEMA {schema}', relation::regclas
     SELECT {oid}::regclass UNION SELECT relid FROM pg_partition_tree({oid}::regclass)
 ) AS tree (relation) \gexec
 """
+REFUSE_UNLOGGED = """DO $$
+DECLARE names text := string_agg(quote_ident(relname), ', ') FROM pg_class
+    WHERE relnamespace = '{schema}'::regnamespace AND relkind = 'r' AND relpersistence = 'u';
+BEGIN
+    IF names IS NOT NULL THEN
+        RAISE 'cannot restore %: backups have no rows of unlogged tables', names
+        USING HINT = 'Name only logged tables or partitions.';
+    END IF;
+END $$
+"""
 # pg_dump leaves out large objects, which belong to no schema. So those that the tables refer to are
 # copied into a table. Their IDs may be in use in the live database, which only the user can judge.
 # COPY reads the columns: a query would run functions of the table's owner while it is planned.
@@ -46,6 +56,7 @@ def write(copy: Copy, file: Path, database: str, schema: str, tables: list[str])
         for table in tables:
             oid = _oid_of(copy, database, table)
             copy.sql("-d", database, stdin=MOVE.format(schema=schema, oid=oid))
+        copy.sql("-d", database, stdin=REFUSE_UNLOGGED.format(schema=schema))
         ids = copy.data / "pgha-ids"
         copy.sql("-d", database, stdin=COPY_LARGE_OBJECTS.format(schema=schema, ids=ids))
         options += ["-n", schema, "--section=pre-data", "--section=data"]

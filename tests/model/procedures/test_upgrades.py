@@ -202,6 +202,14 @@ def test_a_failure_with_an_older_release_says_so() -> None:
     assert not failed.passed
 
 
+def test_statements_without_a_plan_are_counted() -> None:
+    failed = ("before", [*plan("before", 2, "Seq Scan")[1][:3], None])
+    both = [plan(kind, 1, "Seq Scan") for kind in ("before", "after")]
+    text = "\n".join(trial_report.lines(report(*both, failed)))
+    assert "0 of 1 statements have another plan; 1 more could not be explained" in text
+    assert "could be read and explained" in "\n".join(trial_report.lines(report(failed)))
+
+
 def test_the_report_fits_one_screen() -> None:
     query = "SELECT \x1b[2J\n" + "x, " * 200
     rows = [plan("before", n, "Seq Scan", query) for n in range(100)]

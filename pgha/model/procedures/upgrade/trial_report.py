@@ -38,6 +38,7 @@ class Report:
     + stuck: extensions that it has, but without an update from the installed version
     + removed: parameters of the cluster that the new version does not have
     + compared: the number of statements that the old version could explain
+    + unexplained: the number of the others
     """
 
     old: str
@@ -52,6 +53,7 @@ class Report:
     removed: Sequence[str]
     compared: int
     changes: Sequence[PlanChange]
+    unexplained: int = 0
 
     @property
     def passed(self) -> bool:
@@ -89,6 +91,7 @@ def parse(lines: Sequence[str]) -> Report:
         removed=values["removed"],
         compared=len(before),
         changes=[change for change in changes if change],
+        unexplained=sum(not plan for *_, plan in values["before"]),
     )
 
 
@@ -120,12 +123,16 @@ def lines(report: Report) -> list[str]:
     extensions += [f"{name} keeps its version: it has no update" for name in report.stuck]
     removed = [f"{name} does not exist" for name in report.removed]
     plans = f"{len(report.changes)} of {report.compared} statements have another plan"
+    if not report.compared:
+        plans = "not compared: no statement of pg_stat_statements could be read and explained"
+    elif report.unexplained:
+        plans += f"; {report.unexplained} more could not be explained"
     rows = {
         "copy": f"backup {report.backup}, recovered to the end of the archive",
         "pg_upgrade": took,
         "extensions": "; ".join(extensions) or "all have an upgrade path",
         "parameters": "; ".join(removed) or "all still exist",
-        "plans": plans if report.compared else "not compared: pg_stat_statements has no statements",
+        "plans": plans,
     }
     if report.old.startswith("15."):
         rows["plans"] = "not compared: that needs EXPLAIN (GENERIC_PLAN) of PostgreSQL 16"
