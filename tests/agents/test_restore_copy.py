@@ -552,6 +552,14 @@ def test_no_table_is_dumped_at_one_of_two_restore_points(restore_test: RestoreTe
     assert not (restore_test.work / "dumps/app.dump").exists()
 
 
+def test_damage_after_a_restore_point_names_its_lsn(restore_test: RestoreTest) -> None:
+    line = "rmgr: XLOG lsn: 0/09000028, prev 0/08000000, desc: RESTORE_POINT before\n"
+    (restore_test.folder / "records").write_text(line)
+    restore_test.segment("00000001000000000000000A").write_text("damaged")
+    done = dump(restore_test, "items")
+    assert (done.returncode, "as the target: 0/9000028" in done.stderr) == (1, True)
+
+
 def test_an_upgrade_test_needs_all_wal(restore_test: RestoreTest) -> None:
     restore_test.segment("00000001000000000000000A").unlink()
     assert "but the archive goes on to" in restore_test.call("with", "true").stderr

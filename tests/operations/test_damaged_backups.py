@@ -4,6 +4,7 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from pyinfra.api.exceptions import DeployError
 
 from pgha.agents.common.wal import SEGMENT_BYTES, segment_name
 from pgha.model.errors import ClusterError
@@ -159,6 +160,16 @@ def test_latest_is_refused_if_the_last_wal_was_deleted_by_then(monkeypatch, key)
 def test_other_deletions_do_not_concern_latest(monkeypatch, deleted) -> None:
     assert as_of_with(monkeypatch, deleted) == ""
     assert "if the cluster wrote until later" in as_of_with(monkeypatch, deleted, status=403)
+
+
+def test_latest_needs_no_secrets(monkeypatch) -> None:
+    def refuse() -> None:
+        raise DeployError("secrets_command has failed")
+
+    monkeypatch.setattr(f"{choose_path.__module__}.load_secrets", refuse)
+    store = S3Store(type="s3", bucket="b", endpoint="s3.test", region="r", path="/pgha")
+    notes = chosen("latest", {}, as_of=times.local(280), store=store, keys_name="main")[1]
+    assert "if the cluster wrote until later" in notes
 
 
 def test_the_search_for_a_restore_point_names_the_backup_that_a_gap_limits_it_to(monkeypatch):

@@ -247,3 +247,16 @@ def test_the_history_is_read_to_its_last_page() -> None:
         return Response(f"HTTP/1.1 200\n\n{key}{'' if is_second else more}</ListVersionsResult>")
 
     assert bucket_history.completed("/pgha", "shop", send) == {*labels}
+
+
+@pytest.mark.parametrize("end", ["\r\n", "\n"])
+def test_a_listing_may_arrive_in_chunks(end: str) -> None:
+    name = "000000010000000000000004"
+    body = (
+        f"<DeleteMarker><Key>a/{name}-0.zst</Key><LastModified>1970-01-01T00:04:30.000Z"
+        "</LastModified></DeleteMarker></ListVersionsResult>"
+    )
+    for cut in range(1, len(body)):
+        chunks = "".join(f"{len(part):x}{end}{part}{end}" for part in (body[:cut], body[cut:], ""))
+        page = Response(f"HTTP/1.1 200 OK{end}Transfer-Encoding: chunked{end}{end}{chunks}")
+        assert bucket_history.deleted_wal("/a", "", lambda *_, page=page: page) == [(270, name)]

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from typing import Any, TypeVar
 
 from pyinfra.api import FactBase
+from pyinfra.api.exceptions import DeployError, OperationError
 
 from pgha.agents.common import wal
 from pgha.facts.archive import ArchivedSegment, config_option, later_options, past_option
@@ -366,13 +367,15 @@ def _deleted_wal(
     store = source.store
     if not (isinstance(store, S3Store) and store.keys) or source.later:
         return None
-    keys = load_secrets().repositories.get(source.keys_name, {})
-    if not keys.keys() >= store.keys.keys():
-        return None
-    keys = {name: keys[name].strip() for name in store.keys}
-    send = protection.sender(store, keys, now - time.time(), source.host)
     path = f"{store.path}{overlays.folder(source.overlay)}/{archive.path}"
-    return bucket_history.deleted_wal(path, last, send)
+    # pgBackRest can restore without the secrets file, and from an endpoint that pgha cannot ask.
+    with suppress(ClusterError, DeployError, OperationError):
+        keys = load_secrets().repositories.get(source.keys_name, {})
+        if keys.keys() >= store.keys.keys():
+            keys = {name: keys[name].strip() for name in store.keys}
+            send = protection.sender(store, keys, now - time.time(), source.host)
+            return bucket_history.deleted_wal(path, last, send)
+    return None
 
 
 def ignored(archive: Archive) -> list[str]:

@@ -25,10 +25,15 @@ def require_unique(name: str, timeline: str, data: Path, program: list[str], *la
     folder, files, places = data / "pgha-points", list[Path](), set[int]()
     folder.mkdir(exist_ok=True)
 
+    def found() -> str:
+        return ", ".join(map(wal.format_lsn, sorted(places)))
+
     def fetch(file: str, path: Path) -> bool:
         status = subprocess.run([*program, file, path, *last]).returncode
         if status not in (0, 1):
-            raise tools.Failure(f"could not read {file} to search for the restore point")
+            hint = f"; for one before that file, use its LSN as the target: {found()}"
+            problem = f"could not read {file} to search for the restore point"
+            raise tools.Failure(problem + hint if places else problem)
         return status == 0
 
     for segment in _segments(data, timeline, fetch):
@@ -45,7 +50,7 @@ def require_unique(name: str, timeline: str, data: Path, program: list[str], *la
     if len(places) > 1:
         raise tools.Failure(
             f'several restore points have the name "{name}"; use one of their LSNs as the target,'
-            f" oldest first: {', '.join(map(wal.format_lsn, sorted(places)))}"
+            f" oldest first: {found()}"
         )
 
 

@@ -13,6 +13,8 @@ from pgha.model.settings.bucket_protection import Send
 from pgha.model.settings.bucket_requests import Request, Response
 
 LABEL = r"\d{8}-\d{6}F(?:_\d{8}-\d{6}[DI])?"
+# A store may send a listing in chunks, which end anywhere. OpenSSL prints the line between them.
+CHUNK_SIZE = re.compile(r"\r?\n[0-9A-Fa-f]+\r?\n")
 
 
 def completed(folder: str, stanza: str, send: Send) -> set[str] | None:
@@ -42,7 +44,8 @@ def _versions(prefix: str, after: str, send: Send) -> str | None:
     prefix, pages = quote(prefix, safe=""), []
     while True:
         marker = f"key-marker={quote(after, safe='')}&" if after else ""
-        page = send(Request("GET", query=f"{marker}prefix={prefix}&versions="))
+        response = send(Request("GET", query=f"{marker}prefix={prefix}&versions="))
+        page = Response(CHUNK_SIZE.sub("", response))
         if page.status != "200" or not page.first("(</ListVersionsResult>)"):
             return None
         pages.append(page)

@@ -163,10 +163,11 @@ exec /usr/bin/systemctl "$@"
         output = pgha(*MAJOR, *CONFIRM, status=1)
     finally:
         bed.on(primary, f"rm {wrapper}")
+        rows = bed.sql(bed.primary(), "\\c app\nTABLE scratch;\nTRUNCATE scratch")
     assert "public.scratch in app" in output
     assert "PostgreSQL 17, with all writes" in output
-    assert bed.sql(primary, "\\c app\nTABLE scratch").endswith("7")
-    bed.sql(primary, "\\c app\nTRUNCATE scratch")
+    assert rows == "7"
+    bed.wait_until("a healthy cluster", bed.TARGET.is_healthy)
 
 
 def test_an_open_transaction_cancels_it() -> None:
