@@ -9,6 +9,7 @@ asks for the cluster's name.
 """
 
 from pgha.operations import preflight, run, status
+from pgha.operations.patroni import durability
 from pgha.operations.preflight.confirm import require_confirmation
 from pgha.operations.procedures import failover
 
@@ -17,6 +18,11 @@ candidate = run.options().candidate
 
 if run.first_of(node.cluster.hosts):
     require_confirmation(node.cluster.general.name, failover.consequences(node, candidate))
+suspends = node.cluster.is_strict_by_default and failover.is_candidate(node, candidate)
+if suspends:
+    durability.suspend(node=node)
 failover.promote(node=node, candidate=candidate)
+if suspends:
+    durability.enforce(node=node)
 run.barrier("check the cluster")
 status.show(node)

@@ -7,7 +7,9 @@ It says how many seconds of writes are lost, and asks for this cluster's name. I
 hosts nor the folder of the other site, which follows when it returns.
 """
 
+from pgha.model.safety import has_replica
 from pgha.operations import haproxy, preflight, run, status
+from pgha.operations.patroni import durability
 from pgha.operations.preflight.confirm import require_confirmation
 from pgha.operations.procedures import site_roles
 
@@ -16,6 +18,9 @@ node, secrets = preflight.check_running("the check of the writes needs a passwor
 if not site_roles.require_sites(node.cluster).own.primary:
     if run.first_of(node.cluster.hosts):
         require_confirmation(node.cluster.general.name, site_roles.promotion_lines(node))
+    is_alone = node.cluster.is_strict_by_default and not has_replica(preflight.survey().members)
+    if is_alone and run.first_of(node.cluster.postgres_members):
+        durability.suspend(node=node)
     site_roles.forget_standbys(node=node)
     site_roles.promote(node=node)
 site_roles.wait_writing(node=node, until_followed=False)

@@ -12,8 +12,10 @@ cluster_client_networks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]
 #   quorum   One replica, or two with five members, so a failover loses no commits. If no replica is
 #            available, the primary continues alone, and its host has the only copy of new commits.
 #   strict   The same, or another WAL receiver. If none is available, writes stop.
+#   auto     Like strict with three or more members that can be promoted, and otherwise like quorum.
+#            A command that has to work without a replica, such as a restore, uses quorum meanwhile.
 #   async    Nothing. A failover can lose the latest commits.
-cluster_durability = "quorum"
+cluster_durability = "auto"
 # Replicas replace a primary that none of them has reached for 15 % of patroni_ttl (3 s). With False
 # or "async" durability, and while a replica is missing, they wait for all of patroni_ttl.
 cluster_early_failover = True

@@ -17,6 +17,7 @@ from pgha.operations.checks import (
     applications,
     archive,
     backups,
+    durability,
     etcd,
     failover,
     firewall,
@@ -52,6 +53,9 @@ CHECKS = (
         unit="patroni", patience=patroni.patience,
     ),
     Check("gate", "postgres", "all", gate.collect, gate.evaluate, is_optional=True),
+    Check(
+        "durability", "postgres", "all", durability.collect, durability.evaluate, is_optional=True
+    ),
     Check(
         "failover", "postgres", "first", failover.collect, failover.evaluate,
         is_optional=True, is_advisory=True,

@@ -6,6 +6,7 @@ from pgha.facts.firewall import CloudInit
 from pgha.facts.gate import GateState
 from pgha.facts.host import FreeSpace
 from pgha.facts.host_needs import HostLacks
+from pgha.facts.patroni import PatroniConfig
 from pgha.facts.pgbackrest import PgbackrestInfo, ScheduledCheckResults
 from pgha.facts.postgresql import ParameterValues, TablespaceDirectories
 from pgha.facts.seals import SealStatus
@@ -49,6 +50,8 @@ def of_the_checks(node: Node) -> list[Request]:
             (OpenImports, {"cluster": cluster.general.name, "port": cluster.postgresql.port}),
             (HostLacks, {**node.server}),
         ]
+    if node.is_postgres and cluster.is_strict:
+        requests.append((PatroniConfig, {"url": cluster.rest_url(node.host)}))
     if node.host == cluster.promotable_members[-1]:
         requests.append((VersionedObjects, {**node.server}))
     if node.is_haproxy:

@@ -7,6 +7,7 @@ from pgha.model.cluster import Node
 from pgha.model.secrets import Secrets
 from pgha.operations import findings, pgbouncer, pools, postgresql, record, run
 from pgha.operations.patroni import (
+    durability,
     dynamic_config,
     early_failover,
     failover_slots,
@@ -40,6 +41,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     is_first = run.first_of(node.cluster.postgres_members)
     if is_first:
         dynamic_config.reconcile(node=node)
+        durability.release_commits(node=node)
     members.wait_healthy(node=node)
     pgbouncer.grant_auth_query(node=node)
     failover_slots.configure(node=node)
@@ -58,6 +60,7 @@ def deploy(node: Node, secrets: Secrets) -> None:
     findings.start(node=node)
     if is_first:
         dynamic_config.restart_pending(node=node)
+        durability.enforce(node=node)
     if is_first and node.cluster.preferred_members:
         zone.move_primary(node=node)
     record.save_new_roles(node=node)

@@ -20,7 +20,7 @@ from pgha.facts.services import LastError
 from pgha.facts.together import Request
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
-from pgha.model.postgres.patroni_config import dynamic_configuration, merge, names_statements
+from pgha.model.postgres.patroni_config import merge_settings, names_statements
 from pgha.model.safety import (
     PatroniMember,
     can_spare,
@@ -63,7 +63,7 @@ def reconcile(node: Node) -> Commands:
     if live is None:  # only before the run executes
         host.noop("there is no dynamic configuration yet")
         return
-    change = merge(live, dynamic_configuration(node.cluster))
+    change = merge_settings(live, node.cluster)
     if not change.patch:
         host.noop("the dynamic configuration is up to date")
         return
@@ -83,7 +83,6 @@ def wait_applied(node: Node) -> Commands:
     restart. A busy postmaster has not read its files by then, so Patroni sees no pending restart,
     and nothing would ever restart this member. In that case, Patroni has to reload once more.
     """
-    desired = dynamic_configuration(node.cluster)
     applied: Applied | None = None
 
     def is_applied() -> bool:
@@ -91,7 +90,7 @@ def wait_applied(node: Node) -> Commands:
         applied = read_applied(node)
         if applied is None or not (applied["reloaded"] and applied["loaded"]):
             return False
-        return not merge(applied["configuration"], desired).patch
+        return not merge_settings(applied["configuration"], node.cluster).patch
 
     def is_flagged() -> bool:
         now = read_applied(node)

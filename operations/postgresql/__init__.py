@@ -45,12 +45,10 @@ REPLAY_HINT = (
 
 
 @operation("Set PostgreSQL system passwords")
-def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True) -> Commands:
+def set_system_passwords(node: Node, secrets: Secrets) -> Commands:
     """Set the passwords of the superuser, replication and rewind roles where they differ.
 
     A role that was dropped is created again.
-
-    + has_replicas: False if there is no replica yet that could acknowledge the commit
 
     A replica waits until it has replayed the change: it may be promoted at any time, and must not
     come with the old passwords. Existing connections stay, since only a login needs a password.
@@ -87,8 +85,8 @@ def set_system_passwords(node: Node, secrets: Secrets, has_replicas: bool = True
             for name in outdated(stored)
         ]
         dropped = [CREATE[name] for name in CREATE if name not in stored["roles"]]
-        waits = [] if has_replicas and not dropped else ["SET synchronous_commit = local;"]
-        yield sql(node, [*waits, *dropped, *changes])
+        # The replicas may need these passwords before they can confirm a commit.
+        yield sql(node, ["SET synchronous_commit = local;", *dropped, *changes])
 
 
 def report_no_answer(node: Node) -> None:

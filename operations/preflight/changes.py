@@ -68,8 +68,8 @@ def _require_settings(node: Node, applied: Record) -> None:
     members = (inventory.get_host(each.name) for each in node.cluster.hosts)
     given = {name for each in members for name in inventories.data_of(each)}
     wanted = record.settings(node.cluster)
-    if applied.version != record.version():  # its default parameters may have been others
-        del wanted["postgresql_parameters"]
+    if applied.version != record.version():  # these defaults may have been others
+        del wanted["postgresql_parameters"], wanted["cluster_durability"]
     changed = [name for name, value in applied.settings.items() if value != wanted.get(name, value)]
     lost = [name for name in changed if name not in given]
     # A change of roles needs only the cluster's name to be right, and must work during an outage.

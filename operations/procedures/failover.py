@@ -31,12 +31,18 @@ def plan(cluster: Cluster, candidate: str | None) -> tuple[PatroniMember, list[P
     return plan_failover(members, candidate), members
 
 
+def is_candidate(node: Node, candidate: str | None) -> bool:
+    return plan(node.cluster, candidate)[0].name == node.name
+
+
 def consequences(node: Node, candidate: str | None) -> list[str]:
     """Return what a person accepts."""
     new, members = plan(node.cluster, candidate)
     down = [member.name for member in members if member.replayed is None]
     lines = [sentence(reason)] if (reason := obstacle(node)) else []
     lines.append(f"{new.name} will become the primary.")
+    if node.cluster.is_strict_by_default:
+        lines.append("Until a replica streams from it, new commits have only one copy.")
     lines += [
         f"{member.name} has {size((member.replayed or 0) - (new.replayed or 0))} more WAL,"
         " whose commits will be lost."
@@ -58,7 +64,7 @@ def consequences(node: Node, candidate: str | None) -> list[str]:
 @operation("Promote the member, and accept the loss of commits")
 def promote(node: Node, candidate: str | None) -> Commands:
     """Let the candidate pass the gate once, and ask Patroni to choose it."""
-    if plan(node.cluster, candidate)[0].name != node.name:
+    if not is_candidate(node, candidate):
         host.noop("another member becomes the primary")
         return
     names = map(QuoteString, (node.cluster.general.name, f"--candidate={node.name}"))

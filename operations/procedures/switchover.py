@@ -32,7 +32,7 @@ from pgha.model.tls import CA_FILE, ServiceIdentity
 from pgha.operations import Commands, guards, haproxy, operation, pools, postgresql, preflight, run
 from pgha.operations.findings import readiness
 from pgha.operations.internals import steps
-from pgha.operations.patroni import failover_slots
+from pgha.operations.patroni import durability, failover_slots
 from pgha.operations.patroni.dynamic_config import look_at_members, read_members, wait_all_healthy
 from pgha.operations.patroni.members import LOOK_HINT
 from pgha.operations.pgbouncer import DRAIN_SECONDS
@@ -90,15 +90,22 @@ def announce(node: Node) -> None:
 
 def move_primary(node: Node, secrets: Secrets, candidate: str | None) -> None:
     """Move the primary; without a candidate, to the replica with the least lag."""
+    survey = preflight.survey()
+    is_last = durability.is_last_replica(node.cluster, survey.members, survey.primary)
+    suspends = is_last and run.first_of(node.cluster.postgres_members)
     run.barrier("prepare")
     if run.is_member(node):
         prepare(node=node, candidate=candidate)
     run.barrier("switch over")
+    if suspends:
+        durability.suspend(node=node)
     if node.is_postgres:
         switch_over(node=node, secrets=secrets, candidate=candidate)
     run.barrier("check the cluster")
     if node.is_postgres:
         wait_healthy(node=node)
+    if suspends:
+        durability.enforce(node=node)
     if node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)
 

@@ -1,21 +1,23 @@
 """`pgha restart` and `pgha reinit`: restart PostgreSQL on one member, or re-create its data."""
 
-from contextlib import nullcontext
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
 
 import click
 
-from pgha.facts.patroni import PatroniStatus
+from pgha.facts.patroni import PatroniConfig, PatroniStatus
 from pgha.facts.pgbouncer import Checkpoint
 from pgha.facts.services import LastError
 from pgha.model.cluster import Cluster
 from pgha.model.errors import ClusterError
+from pgha.model.postgres.patroni_config import STRICT
 from pgha.model.safety import PatroniMember, follows, leader, promotable, without_copy
 from pgha.model.systems.logs import Cause
 from pgha.operations import guards, pools, preflight, sessions
-from pgha.operations.patroni import additions, next_start
+from pgha.operations.patroni import additions, durability, next_start
 from pgha.operations.util.failures import AGAIN, ProgramError
 from pgha.operations.util.reading import read, read_if_up
-from pgha.operations.util.screen import confirm, step, warn
+from pgha.operations.util.screen import confirm, step, tell, warn
 from pgha.operations.util.wait import within
 
 RUNNING = ("running", "streaming", "in archive recovery")
@@ -48,13 +50,14 @@ def restart(cluster: Cluster, name: str) -> None:
     if member.is_leader:
         read(Checkpoint, name, fresh=True, **node.server)
     away = pools.away_from(node, member, members) if member.is_healthy else nullcontext()
-    with away, step(f"restart {name}"):
-        words = ["patronictl", "restart", cluster.general.name, name, "--force"]
-        status, output = sessions.output_of(name, words)
-    # Patroni has only stopped waiting then.
-    if not any("postgres is still starting" in line for line in output):
-        _require_success(f"could not restart PostgreSQL on {name}", name, status, output)
-    _wait_until_running(cluster, name)
+    with _without_replica(cluster, name):
+        with away, step(f"restart {name}"):
+            words = ["patronictl", "restart", cluster.general.name, name, "--force"]
+            status, output = sessions.output_of(name, words)
+        # Patroni has only stopped waiting then.
+        if not any("postgres is still starting" in line for line in output):
+            _require_success(f"could not restart PostgreSQL on {name}", name, status, output)
+        _wait_until_running(cluster, name)
 
 
 def reinit(cluster: Cluster, name: str) -> None:
@@ -69,10 +72,37 @@ def reinit(cluster: Cluster, name: str) -> None:
     if warning := additions.loss(cluster, name, primary):
         warn(warning)
     words = ["patronictl", "reinit", cluster.general.name, name, "--force", "--wait"]
-    with step(f"re-create {name}"):
-        status, output = sessions.output_of(primary, words)
-    _require_success(f"could not re-create {name}", name, status, output)
-    _wait_until_streaming(cluster, name, primary)
+    with _without_replica(cluster, name):
+        with step(f"re-create {name}"):
+            status, output = sessions.output_of(primary, words)
+        _require_success(f"could not re-create {name}", name, status, output)
+        _wait_until_streaming(cluster, name, primary)
+
+
+@contextmanager
+def _without_replica(cluster: Cluster, name: str) -> Iterator[None]:
+    """Suspend strict durability while the last streaming replica is down."""
+    survey = preflight.survey()
+    is_last = name != survey.primary and durability.is_last_replica(cluster, survey.members, name)
+    live = is_last and read(PatroniConfig, name, url=cluster.rest_urls[name])
+    if not (live and live.get(STRICT)):
+        yield
+        return
+    _set_strict(name, "false")
+    try:
+        yield
+    except BaseException:
+        tell(durability.STILL_SUSPENDED)
+        raise
+    if within(lambda: _status(cluster, name, name).is_healthy, durability.SECONDS):
+        _set_strict(name, "true")
+    else:
+        tell(durability.STILL_SUSPENDED)
+
+
+def _set_strict(name: str, value: str) -> None:
+    words = ["patronictl", *durability.SET.split(), f"{STRICT}={value}"]
+    _require_success(f"could not set {STRICT} to {value}", name, *sessions.output_of(name, words))
 
 
 def _require_success(problem: str, name: str, status: int, output: list[str]) -> None:

@@ -11,6 +11,7 @@ from pgha.chaos.choose import (
     all_etcd_members,
     all_hosts,
     all_hosts_in_any_order,
+    all_replicas,
     etcd_follower,
     primary,
     primary_and_replica,
@@ -346,6 +347,11 @@ DOUBLE: dict[str, Fault] = {
             in_order(on(1, isolate_from_primary), last(1), on(2, REINIT), last(2),
                      on(0, CUT_POWER), on(1, RECONNECT)),
             on(0, power("start")), duration=BEYOND_TTL + 10, is_slow=True, cause=Cause.POWER,
+        ),
+        Fault(
+            "all-replicas-stopped", "Patroni stops on all replicas, while etcd keeps its quorum",
+            all_replicas, STOP_PATRONI, START_PATRONI, duration=20, expected="writes stop",
+            members=3, is_slow=True,
         ),
         Fault(
             "replica-promoted-by-hand",

@@ -13,6 +13,10 @@ def replica(target: Target, random: Random) -> list[str]:
     return [random.choice(_replicas(target))]
 
 
+def all_replicas(target: Target, _: Random) -> list[str]:
+    return _replicas(target)
+
+
 def replicas_then_primary(target: Target, random: Random) -> list[str]:
     replicas = _replicas(target)
     return [*random.sample(replicas, len(replicas)), target.primary()]

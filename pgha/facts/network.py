@@ -63,7 +63,12 @@ class InterfaceOf(Fact[str | None]):
 SERVER = "select 'answer', host(inet_server_addr()), inet_server_port(), pg_is_in_recovery()"
 # A transaction that writes to WAL and changes no data.
 # It needs no table in the user's database, and a replica refuses it.
-WRITE = "select 'written', pg_logical_emit_message(true, 'pgha', 'check')"
+# With strict durability and no replica, it would wait, and so close the port to new connections.
+WRITE = (
+    "select case when current_setting('synchronous_standby_names') like '%*%'"
+    " and not exists (select from pg_stat_replication) then 'commits wait for a replica'"
+    " when pg_logical_emit_message(true, 'pgha', 'check') is not null then 'written' end"
+)
 
 
 class Session(TypedDict):

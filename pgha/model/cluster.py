@@ -128,6 +128,16 @@ class Cluster(Settings):
         return self.general.durability != "async" and len(self.promotable_members) > 1
 
     @property
+    def is_strict_by_default(self) -> bool:
+        """Return whether durability is strict, except while a command works without a replica."""
+        return self.general.durability == "auto" and len(self.promotable_members) > 2
+
+    @property
+    def is_strict(self) -> bool:
+        """Return whether commits wait while no replica streams."""
+        return self.general.durability == "strict" or self.is_strict_by_default
+
+    @property
     def confirmations(self) -> int:
         """Return how many replicas confirm each commit.
 

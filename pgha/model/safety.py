@@ -307,6 +307,17 @@ def plan_switchover(
     return old, new
 
 
+def suspension(is_strict_by_default: bool) -> list[tuple[str, str]]:
+    """Return the row of a plan whose primary begins without a replica."""
+    row = "durability", "until a replica streams, commits have only one copy"
+    return [row] if is_strict_by_default else []
+
+
+def has_replica(members: Sequence[PatroniMember]) -> bool:
+    """Return whether a replica streams that can confirm commits."""
+    return any(member.is_healthy and not member.is_leader for member in promotable(members))
+
+
 def without_copy(members: Sequence[PatroniMember], stopping: str, durability: str) -> str:
     """Return a warning if a single member is left while a healthy one stops, or else ""."""
     members = promotable(members)

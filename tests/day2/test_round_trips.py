@@ -14,7 +14,8 @@ ON_ANY_HOST = ("HostRecord",)
     ("script", "result", "limits"),
     [
         ("day2/status.py", "Last backup", {"node1": 2, "node3": 2, "haproxy": 2, "pgbackrest": 2}),
-        ("verify.py", "certificates", {"node1": 11, "node3": 6, "haproxy": 8, "pgbackrest": 5}),
+        # These members have no dynamic configuration, so a check reads it again.
+        ("verify.py", "certificates", {"node1": 12, "node3": 7, "haproxy": 8, "pgbackrest": 5}),
         # These hosts lack their packages, so this includes the plan of an installation.
         ("day2/drift.py", "Configure", {"node1": 12, "node3": 14, "haproxy": 8, "pgbackrest": 9}),
     ],

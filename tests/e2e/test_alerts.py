@@ -210,7 +210,7 @@ def test_alerts_about_a_lost_primary() -> None:
         stack.enter_context(fault(primary, *stop))
         wait_for("NoPrimary", "NoServerForWrites")
         bed.on(others[0], stop[1])
-        wait_for("NoMemberIsPromoted")  # the primary has committed alone
+        wait_for("NoMemberIsPromoted")  # the primary has lost its voters
 
 
 def test_alert_about_the_gate() -> None:

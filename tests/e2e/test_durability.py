@@ -11,6 +11,7 @@ import pytest
 from pgha.chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import pgha
 
 WRITE = "SELECT pg_logical_emit_message(true, 'test', 'write')"
 STANDBYS = "SHOW synchronous_standby_names"
@@ -65,17 +66,31 @@ def timeline() -> int:
     return int(bed.members()[bed.primary()]["timeline"])
 
 
-def test_a_primary_without_replicas_accepts_writes_with_quorum_durability(cluster: None) -> None:
-    set_durability("quorum")
-    primary = bed.primary()
-    with stopped("patroni", replicas()), bed.connect(bed.RW) as connection:
-        connection.execute(WRITE)
-        assert bed.primary() == primary
+def test_quorum_durability_lets_a_primary_without_replicas_continue(cluster: None) -> None:
+    """Patroni alone would let commits wait until a replica returns."""
+    primary, lost = bed.primary(), replicas()
+    with stopped("patroni", lost):
+        bed.wait_without_voters(primary)
+        bed.deploy(
+            "--data", "cluster_durability=quorum", "--data", "phases=patroni", "--limit", primary
+        )
+        with bed.connect(bed.RW) as connection:
+            connection.execute(WRITE)
+    bed.wait_until("streaming on the replicas", bed.healthy, deadlines.REJOIN)
+    assert "enforces strict durability" in bed.deploy("--data", "phases=patroni").stderr
+    assert (bed.primary(), bed.is_strict(primary)) == (primary, True)
+
+
+def test_a_suspension_that_a_killed_run_leaves_is_reported_and_ended(cluster: None) -> None:
+    bed.on("node1", "patronictl edit-config --force -s synchronous_mode_strict=false")
+    assert "strict durability is suspended" in pgha("check", status=1)
+    assert "Enforce strict durability" in pgha("drift", status=3)
+    bed.deploy("--data", "phases=patroni")
+    assert bed.is_strict("node1")
 
 
 @pytest.mark.long
-def test_commits_wait_for_a_replica_with_strict_durability(cluster: None) -> None:
-    set_durability("strict")
+def test_commits_wait_for_a_replica_by_default(cluster: None) -> None:
     done = threading.Event()
 
     def write() -> None:
@@ -100,13 +115,12 @@ def test_commits_wait_for_a_replica_with_strict_durability(cluster: None) -> Non
         writer.join()
     finally:
         bed.wait_until("streaming on the replicas", bed.healthy, deadlines.REJOIN)
-        set_durability("quorum")
 
 
 @pytest.mark.long
 def test_commits_wait_for_no_replica_with_async_durability(cluster: None) -> None:
     set_durability("async")
-    set_durability("quorum")
+    set_durability("auto")
     assert bed.deploy().changes == []
 
 

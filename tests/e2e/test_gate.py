@@ -95,6 +95,15 @@ def members(cluster: None) -> Iterator[tuple[str, str, str]]:
         take(steps.in_order(steps.RECONNECT, steps.shell("systemctl start patroni")), node)
 
 
+@pytest.fixture
+def commits_alone(members: tuple[str, str, str]) -> Iterator[None]:
+    """Let the primary continue without replicas."""
+    change = "edit-config --force -s synchronous_mode_strict="
+    take(steps.patronictl(f"{change}false"), members[1])
+    yield
+    take(steps.patronictl(f"{change}true"), members[1])
+
+
 @pytest.mark.el
 def test_a_candidate_without_a_commit_gives_way(members) -> None:
     primary, behind, ahead = members
@@ -124,6 +133,7 @@ def test_a_replica_that_patroni_has_removed_from_the_voters_still_counts(members
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("commits_alone")
 def test_a_person_can_accept_the_loss_of_a_primary_that_has_committed_alone(members) -> None:
     primary, *replicas = members
     insert(1)
@@ -150,6 +160,7 @@ def test_a_person_can_accept_the_loss_of_a_primary_that_has_committed_alone(memb
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("commits_alone")
 def test_a_scheduled_switchover_does_not_keep_the_only_copy_from_its_promotion(members) -> None:
     primary, *replicas = members
     take(steps.SCHEDULE_SWITCHOVER, replicas[0])

@@ -87,9 +87,9 @@ def outage(request: pytest.FixtureRequest) -> Outage:
     archive_wal()
     host = {"replica down": replicas[0], "primary down": primary}.get(request.param, given.down)
     source = start_small_source(replicas[1])
-    if host == primary:  # it commits alone first, so that no member is promoted
+    if host == primary:  # it loses its voters first, so that no member is promoted
         [bed.on(node, "systemctl stop patroni") for node in replicas]
-        bed.wait_until("no voters", lambda: not bed.sql(host, "SHOW synchronous_standby_names"))
+        bed.wait_without_voters(host)
     CUT_POWER(bed.TARGET, [host])
     if host == primary:
         [bed.on(node, "systemctl start patroni") for node in replicas]
@@ -120,6 +120,8 @@ def test_a_task_works_or_is_refused(outage: Outage, name: str) -> None:
             assert outage.host in output, "it names the host that it does without"
         if name in ("restart", "reinit", "switchover"):
             assert ("no second copy" in output) == (outage.name == "replica down")
+        if name in ("restart", "reinit", "switchover", "restore", "restore --undo", "failover"):
+            assert bed.is_strict(outage.replica())
         outage.stamp = next(iter(re.findall(r"--undo (\d{8}T\d{6}Z)", output)), outage.stamp)
         wait_until_settled(outage, name)
 

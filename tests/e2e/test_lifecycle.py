@@ -103,6 +103,7 @@ def test_a_deploy_grows_one_host_to_three(folder: Folder) -> None:
         deploy(folder)
     assert writes.errors == []
     assert etcd_members("node1") == ["node1", "node2", "node3"]
+    assert bed.is_strict("node1")
     timers = bed.on("node1", "systemctl list-timers --no-legend 'pgbackrest*' 'pgha*'")
     assert re.findall(r"\S+\.timer", timers) == ["pgha-verify-pages.timer"], "each member has it"
     bed.on("node1", "test -e /data/pgbackrest/backup/pgha/latest && rm -r /data/pgbackrest")

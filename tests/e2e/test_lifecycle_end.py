@@ -73,6 +73,7 @@ def test_a_lost_primary_leaves_and_the_repository_host_joins_etcd(
         bed.wait_until("a failover", lambda: is_stable(["node1", "node2"]), deadlines.FAILOVER)
         assert "It was unreachable" in folder.run(f"{remove} -y")
     assert etcd_members("node1") == ["node1", "node2", "pgbackrest"]
+    assert not bed.is_strict("node1")
     require_forgotten(folder, "node3", "node1", "node2", "pgbackrest")
     # It returns with its old disk.
     bed.docker("start", bed.container("node3"))

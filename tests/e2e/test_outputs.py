@@ -144,7 +144,7 @@ def test_accept_a_loss(reader):
     replicas = [node for node in bed.NODES if node != old]
     for node in replicas:
         bed.on(node, "systemctl stop patroni")
-    bed.wait_until("no voters", lambda: not bed.sql(old, "SHOW synchronous_standby_names"))
+    bed.wait_without_voters(old)
     bed.docker("kill", bed.container(old))
     for node in replicas:
         bed.on(node, "systemctl start patroni")

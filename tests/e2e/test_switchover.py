@@ -57,6 +57,7 @@ def test_a_switchover_warns_and_continues_while_a_replica_is_down(cluster: None)
         assert run.code == 0, run.stderr[-4000:]
         assert f"While {old} is down, commits have no second copy" in run.stderr
         assert bed.primary() in others
+        assert ("suspending strict durability" in run.stderr, bed.is_strict(old)) == (True, True)
     finally:
         bed.on(lost, "systemctl start patroni")
     bed.wait_until("streaming on the replica", bed.healthy, deadlines.REJOIN)

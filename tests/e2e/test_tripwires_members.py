@@ -37,12 +37,12 @@ def do_all_confirm():
 
 
 def leave_no_primary():
-    """Stop a primary that has committed alone, so that the gate refuses the replicas."""
+    """Stop a primary that has lost its voters, so that the gate refuses the replicas."""
     primary = PARIS.leader()
     replicas = [name for name in PARIS.nodes if name != primary]
     for name in replicas:
         bed.on(name, "systemctl stop patroni")
-    bed.wait_until("no voters", lambda: not bed.sql(primary, "SHOW synchronous_standby_names"))
+    bed.wait_without_voters(primary)
     bed.on(primary, "systemctl stop patroni")
     for name in replicas:
         bed.on(name, "systemctl start patroni")

@@ -71,7 +71,8 @@ def test_a_missing_directory_of_a_tablespace_is_named(cluster: None) -> None:
     directory = "install -d -o postgres -g postgres -m 700 /srv/far"
     primary = bed.primary()
     bed.on(primary, directory)
-    bed.sql(primary, "CREATE TABLESPACE far LOCATION '/srv/far'")
+    # The replicas may crash before they confirm this commit.
+    bed.sql(primary, "SET synchronous_commit = local; CREATE TABLESPACE far LOCATION '/srv/far'")
     replicas = [node for node in bed.NODES if node != primary]
     try:
         bed.wait_until("replicas that are down", lambda: not bed.healthy(), deadlines.FAILOVER)

@@ -11,7 +11,12 @@ from pgha.model.cluster import ARCHIVE_PUSH, Cluster
 from pgha.model.inventory.names import InventoryHost
 from pgha.model.inventory.validation import build_cluster
 from pgha.model.postgres.access import pg_hba, pg_ident
-from pgha.model.postgres.patroni_config import dynamic_configuration
+from pgha.model.postgres.patroni_config import (
+    bootstrap_configuration,
+    dynamic_configuration,
+    is_suspended,
+    merge_settings,
+)
 from pgha.model.settings import profiles
 from tests.support.clusters import DEFAULTS, OFFSITE, cluster_with, inventory_of
 
@@ -189,6 +194,28 @@ def test_durability(durability: str, mode: Any, strict: bool, start_timeout: int
     assert config["synchronous_mode"] == mode
     assert config["synchronous_mode_strict"] is strict
     assert config["primary_start_timeout"] == start_timeout
+
+
+@pytest.mark.parametrize(
+    ("changes", "is_strict"),
+    [
+        ({}, True),
+        ({"groups": {"node3": ["etcd"]}}, False),
+        ({"cluster_durability": "quorum"}, False),
+    ],
+)
+def test_three_members_are_strict_by_default(changes: dict[str, Any], is_strict: bool) -> None:
+    cluster = cluster_with(**changes)
+    assert dynamic_configuration(cluster)["synchronous_mode_strict"] is is_strict
+    first = bootstrap_configuration(cluster)
+    assert (first["synchronous_mode_strict"], is_suspended(first)) == (False, is_strict)
+
+
+def test_only_an_explicit_strict_is_merged_before_a_replica_streams(cluster: Cluster) -> None:
+    live = bootstrap_configuration(cluster)
+    assert merge_settings(live, cluster).patch == {}
+    explicit = cluster_with(cluster_durability="strict")
+    assert merge_settings(live, explicit).patch == {"synchronous_mode_strict": True}
 
 
 def test_only_async_limits_the_lag_on_failover() -> None:

@@ -79,7 +79,7 @@ INVALID: dict[str, tuple[dict[str, Any], str, str]] = {
     "unknown_durability": (
         {"cluster_durability": "always"},
         "cluster_durability cannot be 'always'",
-        "quorum, strict or async",
+        "auto, quorum, strict or async",
     ),
     "unknown_timing": ({"cluster_timing": "slow"}, "cluster_timing", "fast or relaxed"),
     "election_timeout_of_another_profile": (

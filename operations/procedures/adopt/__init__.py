@@ -66,7 +66,7 @@ def take_over(node: Node, secrets: Secrets, part: Adoption) -> None:
     if part.role == "primary":
         members.wait_healthy(node=node)
         pgbouncer.grant_auth_query(node=node)
-        postgresql.set_system_passwords(node=node, secrets=secrets, has_replicas=False)
+        postgresql.set_system_passwords(node=node, secrets=secrets)
         steps.step(title="Allow replicas", argument="replicated")
     run.barrier("pgbouncer")
     if node.is_haproxy:

@@ -11,6 +11,7 @@ from pgha.model.inventory import editing
 from pgha.model.secrets import Secrets
 from pgha.model.text import listed
 from pgha.operations import Commands, operation, own_steps, packages, preflight, run
+from pgha.operations.patroni import durability
 from pgha.operations.postgresql import unlogged
 from pgha.operations.preflight import secrets_id
 from pgha.operations.procedures import switchover
@@ -62,6 +63,9 @@ def move_primary(node: Node, secrets: Secrets, plan: Plan) -> None:
 
 def stop(node: Node, plan: Plan) -> None:
     """Stop the leaving hosts one after the other, then take them out of Patroni and etcd."""
+    is_left_alone = plan.leaving("postgres") and len(plan.cluster.promotable_members) == 1
+    if is_left_alone and node.name == plan.members[0].name:
+        durability.suspend(node=node)  # the deploy that follows ends strict durability
     for departure in host.loop(list(plan.departures)):
         run.barrier(f"stop {departure.host.name}")
         if departure.host.name == node.name and node.name in _data():
@@ -134,6 +138,8 @@ def _steps(plan: Plan) -> list[str]:
             names = [each.name for each in plan.cluster.group(group)]
             alone = ", with no other host to take over" if len(names) == 1 else ""
             lines.append(f"leaves {listed(names)} in the group {group}{alone}")
+    if plan.leaving("postgres") and not plan.cluster.is_strict:
+        lines.append("lets the primary commit alone while no replica is streaming")
     return [f"  {line}" for line in lines]
 
 

@@ -8,7 +8,7 @@ from pgha.model.cluster import Node
 from pgha.model.secrets import Secrets
 from pgha.operations import checks, patroni, pgbouncer, postgresql, run
 from pgha.operations.monitoring import exporters
-from pgha.operations.patroni import dynamic_config
+from pgha.operations.patroni import durability, dynamic_config
 from pgha.operations.pgbackrest import claim, missed, place
 from pgha.operations.postgresql import databases, deleted_roles
 from pgha.operations.procedures.restore import finish, members, recover, review, roles, stanza, undo
@@ -80,11 +80,13 @@ def _replace_database(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
         if plan.is_suspect and node.name == plan.host:
             review.require(node=node, plan=plan)
         roles.carry_over(node=node, secrets=secrets, plan=plan)
+        if node.name == plan.host and node.cluster.is_strict_by_default:
+            durability.suspend(node=node)
         members.swap_data(node=node, plan=plan)
         finish.wait_for_primary(node=node, plan=plan)
     if node.name == plan.host:
         # A restored database may lack a system role, and have the memberships of deleted roles.
-        postgresql.set_system_passwords(node=node, secrets=secrets, has_replicas=False)
+        postgresql.set_system_passwords(node=node, secrets=secrets)
         deleted_roles.revoke(node=node, is_restore=True)
         dynamic_config.reconcile(node=node)
         dynamic_config.wait_applied(node=node)
@@ -106,6 +108,7 @@ def _recreate_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
             exporters.create_role(node=node)
     if node.name == plan.host:
         dynamic_config.restart_pending(node=node)
+        durability.enforce(node=node)
 
 
 def _finish(node: Node, secrets: Secrets, plan: RestorePlan) -> None:

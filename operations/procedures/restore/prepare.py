@@ -21,7 +21,7 @@ from pgha.model.procedures.restore.pitr import (
     skip_tablespaces,
 )
 from pgha.model.procedures.restore.targets import TARGET_HINT, parse_target
-from pgha.model.safety import leader
+from pgha.model.safety import leader, suspension
 from pgha.model.settings.backups import DirectSource
 from pgha.model.settings.repositories import MAIN
 from pgha.model.tasks import State
@@ -203,6 +203,7 @@ def _summary(
         ("", f"the data, a tenth more, and {cluster.postgresql.min_free_mib} MiB that stay free"),
         ("old data", f"kept in {plan.old_data(cluster)} on each of them"),
         ("lost", f"{lost}; {kept}"),
+        *suspension(cluster.is_strict_by_default),
     ]
     rows += [("note", note) for note in notes]
     if plan.is_other_database:

@@ -14,7 +14,7 @@ from pgha.facts.restorable import RestorableBackups
 from pgha.facts.restore import DataDir, RestoreState
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
-from pgha.model.safety import leader
+from pgha.model.safety import leader, suspension
 from pgha.model.settings.repositories import MAIN
 from pgha.model.tasks import command
 from pgha.model.text import fields
@@ -171,15 +171,14 @@ def _summary(cluster: Cluster, plan: RestorePlan) -> list[str]:
             " files of the restore.",
         ]
     if plan.source == cluster.postgresql.data_dir:
-        return [
-            title,
-            *fields([("primary", f"{plan.host}, with its data from before the restore")]),
-        ]
+        primary = "primary", f"{plan.host}, with its data from before the restore"
+        return [title, *fields([primary, *suspension(cluster.is_strict_by_default)])]
     rows = [
         ("from", f"{plan.source} on {plan.host}"),
         ("primary", f"{plan.host}; the replicas get their old data back, or are re-created"),
         ("old data", f"the current data is kept in {plan.old_data(cluster)}"),
         ("lost", "everything committed since the restore; only that old data still has it"),
+        *suspension(cluster.is_strict_by_default),
     ]
     return [title, *fields(rows)]
 

@@ -11,8 +11,9 @@ from pyinfra import host
 from pgha.model.cluster import Node
 from pgha.model.procedures.upgrade.minor import HostStep, Part
 from pgha.model.secrets import Secrets
-from pgha.operations import haproxy, run
+from pgha.operations import haproxy, preflight, run
 from pgha.operations.packages import updates
+from pgha.operations.patroni import durability
 from pgha.operations.procedures import switchover
 from pgha.operations.procedures.upgrade import draining, readiness, restarts
 from pgha.operations.util.wait import wait_for_all
@@ -39,18 +40,24 @@ def take_steps(node: Node, secrets: Secrets, steps: Sequence[HostStep]) -> None:
 def _take(node: Node, secrets: Secrets, step: HostStep) -> None:
     is_here = step.host == node.name
     stops_member = node.cluster.host(step.host).is_postgres and step.stops("patroni")
+    is_last = durability.is_last_replica(node.cluster, preflight.survey().members, step.host)
+    suspends = is_here and stops_member and is_last
     run.barrier(f"{step.host}: {step.part or 'reboot'}")
     if is_here:
         updates.install(node=node, names=step.packages, needs_reboot=step.reboots)
         readiness.wait_ready(node=node)
     if is_here and stops_member:
         draining.drain(node=node)
+    if suspends:
+        durability.suspend(node=node)
     if is_here and step.reboots:
         restarts.reboot(node=node)
     if is_here and not step.reboots:
         restarts.restart(node=node, step=step)
     if is_here:
         readiness.wait_ready(node=node)
+    if suspends:
+        durability.enforce(node=node)
     if is_here and node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)
     if is_here and stops_member:

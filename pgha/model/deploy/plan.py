@@ -11,6 +11,7 @@ from pgha.model.deploy.record import Record, settings, version
 from pgha.model.errors import ClusterError
 from pgha.model.postgres import pools
 from pgha.model.postgres.patroni_config import (
+    STRICT,
     WATCHDOG_MARGIN,
     dynamic_configuration,
     merge,
@@ -87,6 +88,7 @@ def plan(
             ", ".join(f"{name} = {value}" for name, value in sizes)
         ]
     _add_parameters(groups, cluster, running, [*applied], restarts_later)
+    _add_durability(groups, cluster, running)
     _add_purposes(groups, cluster, running, [*applied])
     if running.pool_limit or any(proxy.name in new for proxy in cluster.haproxy_hosts):
         _add_pools(groups, cluster, running.pool_limit, "pgbouncer_pool_size" in changed)
@@ -148,6 +150,18 @@ def _add_parameters(
         order = f", one at a time, {'without a switchover' if in_place else SWITCHOVER}"
         several = order if len(members) > 1 else ""
         groups[f"{RESTARTS} {listed(members)}{several}"] = restarts
+
+
+def _add_durability(groups: dict[str, list[str]], cluster: Cluster, running: Running) -> None:
+    """Add a change of the durability, which the number of members can cause, too."""
+    if not running.configuration or bool(running.configuration.get(STRICT)) == cluster.is_strict:
+        return
+    if cluster.is_strict:
+        groups["enforces strict durability: writes stop while no replica is streaming"] = [
+            'to let the primary continue alone, set cluster_durability = "quorum"'
+        ]
+    else:
+        groups["ends strict durability"] = ["without a replica, commits have only one copy"]
 
 
 def _add_purposes(

@@ -24,24 +24,16 @@ WATCHDOG_MARGIN = 2
 # The archive backlog that `pgha check` accepts by default, and Patroni's own wal_keep_size.
 KEPT_WAL_MIB, LEAST_KEPT_WAL_MIB = 512, 128
 
-# quorum: replicas confirm each commit. Without a replica, the primary continues alone.
-# strict: the same, but without a replica, commits wait.
-# async: no commit waits. If PostgreSQL crashes, it gets a minute to restart in place, since only
-#   that host has every commit. With the other levels, another member takes over at once.
+# Replicas confirm each commit. If PostgreSQL crashes, another member takes over at once.
 _QUORUM_COMMIT = {
     "synchronous_mode": "quorum",
     "maximum_lag_on_failover": NO_LAG_LIMIT,
     "primary_start_timeout": 0,
 }
-DURABILITY: Mapping[str, Mapping[str, Any]] = {
-    "quorum": {**_QUORUM_COMMIT, "synchronous_mode_strict": False},
-    "strict": {**_QUORUM_COMMIT, "synchronous_mode_strict": True},
-    "async": {
-        "synchronous_mode": False,
-        "synchronous_mode_strict": False,
-        "primary_start_timeout": 60,
-    },
-}
+# No commit waits. PostgreSQL gets a minute to restart in place, since only it has every commit.
+_ASYNCHRONOUS = {"synchronous_mode": False, "primary_start_timeout": 60}
+# With this key, commits wait while no replica streams. Without it, the primary continues alone.
+STRICT = "synchronous_mode_strict"
 
 
 # Replicas keep copies of the logical slots, so that subscribers can continue after a failover. The
@@ -55,7 +47,8 @@ def dynamic_configuration(cluster: Cluster) -> dict[str, Any]:
         "loop_wait": cluster.patroni.loop_wait,
         "retry_timeout": cluster.patroni.retry_timeout,
         "maximum_lag_on_failover": cluster.patroni.maximum_lag_on_failover,
-        **DURABILITY[cluster.general.durability],
+        **(_ASYNCHRONOUS if cluster.general.durability == "async" else _QUORUM_COMMIT),
+        STRICT: cluster.is_strict,
         "synchronous_node_count": max(1, cluster.confirmations),
         "failsafe_mode": True,
         "check_timeline": True,
@@ -89,7 +82,8 @@ def bootstrap_configuration(
         # PGDG's RPM packages would log to the data directory instead of the journal. This is not
         # among the applied settings, since existing clusters would have to restart for it.
         dynamic["postgresql"]["parameters"].setdefault("logging_collector", "off")
-    return {**dynamic, APPLIED: dynamic_configuration(cluster), **role}
+    # There is no replica yet. Patroni 4.1 would also write the invalid list `ANY None (*)`.
+    return {**dynamic, STRICT: False, APPLIED: dynamic_configuration(cluster), **role}
 
 
 def parameters(cluster: Cluster) -> dict[str, Any]:
@@ -211,6 +205,20 @@ def merge(live: Mapping[str, Any], desired: Mapping[str, Any]) -> ConfigPatch:
     return ConfigPatch(
         _nest(changes | {(APPLIED, *path): value for path, value in record.items()}), lines
     )
+
+
+def merge_settings(live: Mapping[str, Any], cluster: Cluster) -> ConfigPatch:
+    """Merge all settings, but only record the default of strict durability.
+
+    It would stop writes until a replica streams, so a later step enforces it.
+    """
+    enforced = {STRICT: True} if cluster.is_strict_by_default else {}
+    return merge({**live, **enforced}, dynamic_configuration(cluster))
+
+
+def is_suspended(live: Mapping[str, Any]) -> bool:
+    """Return whether the last deploy has applied strict durability, but it is not in force."""
+    return bool((live.get(APPLIED) or {}).get(STRICT)) and not live.get(STRICT)
 
 
 def new_parameters(live: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:

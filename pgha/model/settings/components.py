@@ -38,7 +38,9 @@ class General(Component, prefix="cluster_", effect=Effect.RELOAD):
     client_networks: tuple[IPv4Network, ...] = Field(
         min_length=1, description='a list of networks without host bits, such as ["10.0.0.0/8"]'
     )
-    durability: Literal["quorum", "strict", "async"] = Field(description="quorum, strict or async")
+    durability: Literal["auto", "quorum", "strict", "async"] = Field(
+        description="auto, quorum, strict or async"
+    )
     early_failover: bool = Field(description="True or False")
     replace_hanging: bool = Field(description="True or False")
     timing: Annotated[Literal["fast", "relaxed"], Effect.ETCD] = Field(

@@ -231,6 +231,15 @@ def sql(node: str, query: str, timeout: float = deadlines.COMMAND) -> str:
     return on(node, f"cd / && {psql}", stdin=query, timeout=timeout)
 
 
+def wait_without_voters(primary: str) -> None:
+    """Wait until Patroni has dropped the last synchronous standby of a strict cluster."""
+    wait_until("no voters", lambda: sql(primary, "SHOW synchronous_standby_names") == "ANY 1 (*)")
+
+
+def is_strict(node: str) -> bool:
+    return "synchronous_mode_strict: true" in on(node, "patronictl show-config").splitlines()
+
+
 def connect(port: int, **options: Any) -> psycopg.Connection[tuple[Any, ...]]:
     """Return a connection of the application through HAProxy that verifies the server."""
     proxy = next(host for host in HOSTS.values() if "haproxy" in host.groups)

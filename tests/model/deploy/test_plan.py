@@ -34,6 +34,14 @@ def test_without_changes_the_plan_is_empty(cluster: Cluster) -> None:
     assert plan(cluster, records(cluster), running(cluster)) == {}
 
 
+def test_a_change_of_strict_durability_is_announced(cluster: Cluster) -> None:
+    quorum = cluster_with(cluster_durability="quorum")
+    ((cost, (undo,)),) = plan(cluster, records(cluster), running(quorum)).items()
+    assert "writes stop while no replica is streaming" in cost
+    assert 'cluster_durability = "quorum"' in undo
+    assert [*plan(quorum, records(quorum), running(cluster))] == ["ends strict durability"]
+
+
 def test_the_first_deploy_sets_up_all_hosts(cluster: Cluster) -> None:
     bare = {host.name: Record() for host in cluster.hosts}
     assert plan(cluster, bare, Running()) == {

@@ -23,7 +23,7 @@ from pgha.operations import (
     status,
     unfreeze,
 )
-from pgha.operations.patroni import dynamic_config, early_failover, failover_slots
+from pgha.operations.patroni import durability, dynamic_config, early_failover, failover_slots
 from pgha.operations.pgbackrest import missed, place
 from pgha.operations.postgresql import databases
 from pgha.operations.procedures.restore import recover
@@ -74,6 +74,8 @@ def _upgrade_members(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     is_primary = node.name == plan.primary
     is_replica = node.is_postgres and not is_primary
     run.barrier("prepare")
+    if is_primary and node.cluster.is_strict_by_default:
+        durability.suspend(node=node)  # an upgraded replica may start later than the primary
     if is_replica:
         members.start(node=node, secrets=secrets, plan=plan, role="replicas")
     wait_for_all()
@@ -116,6 +118,8 @@ def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     wait_for_all()
     if run.first_of(node.cluster.etcd_members):
         way_back.reset_dcs(node=old, plan=plan)
+    if node.name == first and node.cluster.is_strict_by_default:
+        durability.suspend(node=old)
     run.barrier(f"start PostgreSQL {plan.old}")
     if node.name == plan.primary:
         way_back.cancel(node=old, plan=plan)
@@ -125,7 +129,7 @@ def undo(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
         _configure_member(old, secrets)
         patroni.members.wait_healthy(node=old)
         # They may have been rotated since the upgrade.
-        postgresql.set_system_passwords(node=old, secrets=secrets, has_replicas=False)
+        postgresql.set_system_passwords(node=old, secrets=secrets)
     _back_up(old, secrets, first)
     run.barrier("replicas")
     if node.is_postgres and node.name != first:
@@ -164,6 +168,7 @@ def _apply_settings(node: Node, secrets: Secrets, first: str, is_running: bool) 
     run.barrier("configure")
     if node.name == first:
         dynamic_config.reconcile(node=node)
+        durability.enforce(node=node)
     if is_running:
         dynamic_config.wait_applied(node=node)
         databases.apply(node=node, secrets=secrets, drop=False)

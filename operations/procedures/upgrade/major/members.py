@@ -21,7 +21,7 @@ from pgha.model.systems.extensions import STATEMENTS
 from pgha.model.tasks import command, option
 from pgha.model.text import printable
 from pgha.operations import Commands, guards, operation, pools, postgresql, run
-from pgha.operations.patroni import wal_directory
+from pgha.operations.patroni import durability, wal_directory
 from pgha.operations.postgresql import extension_scripts, unlogged
 from pgha.operations.procedures.upgrade.major import scripts
 from pgha.operations.util import files, units
@@ -118,6 +118,7 @@ def require_started(node: Node, plan: MajorPlan, role: str) -> Commands:
         log = _log()
         yield _remove_command(node)
         if role == "primary":
+            yield from durability.end_suspension(node)
             raise ClusterError(
                 f"could not upgrade; the cluster runs PostgreSQL {plan.old}, with all writes",
                 "The lines above say why. Correct that, and run this again.",

@@ -15,7 +15,7 @@ from pgha.model.procedures.upgrade.major import (
     choose_keeper,
     open_plan,
 )
-from pgha.model.safety import leader
+from pgha.model.safety import leader, suspension
 from pgha.model.secrets import Secrets
 from pgha.model.systems import versions
 from pgha.model.tasks import command, option
@@ -137,6 +137,7 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
         ("replicas", ", ".join(followers) or "none, so there is no failover until you keep it"),
         *(("re-created", f"{m.name}, a delayed replica") for m in cluster.hosts if m.delay_seconds),
         ("undo", undo if plan.keeper else "only from a backup"),
+        *suspension(cluster.is_strict_by_default),
     ]
     lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]
     replaced = [member.name for member in cluster.postgres_members if member.name != plan.keeper]
@@ -236,6 +237,7 @@ def _undo_rows(
         *(("", line) for line in _changed_rows(node, upgraded)),
         ("kept in", f"{discarded_data(node, plan)}, until you remove it"),
         ("primary", f"{plan.keeper}; the other members are re-created from it"),
+        *suspension(node.cluster.is_strict_by_default),
     ]
 
 

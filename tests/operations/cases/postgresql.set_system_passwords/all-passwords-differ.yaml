@@ -11,6 +11,7 @@ commands:
     SET log_min_error_statement = 'panic';
     SET pg_stat_statements.track = 'none';
     DO $$BEGIN IF current_setting('cluster_name') <> 'pgha' THEN RAISE 'the PostgreSQL on this host does not belong to cluster pgha'; END IF; END$$;
+    SET synchronous_commit = local;
     ALTER ROLE "postgres" PASSWORD 'SCRAM-SHA-256$4096:c3Nzc3Nzc3Nzc3Nzc3Nzcw==$nCA9LbpgYSKRvTaDdpWwCEbD+dUdDF9Ji3gVuuuje0M=:UcB4KhoY+wRBPaiDGBgIODHC3Fj5rlFVc/ZZkJbNwOU=';
     ALTER ROLE "replicator" PASSWORD 'SCRAM-SHA-256$4096:c3Nzc3Nzc3Nzc3Nzc3Nzcw==$8E2h8TV2kkobnHQdArofykVCcOiGXYaMUiTiq16+EnM=:S6dS1cwcTrFCn2vti2chn2F58rTVhicFlnGj+RDq4YM=';
     ALTER ROLE "rewind_user" PASSWORD 'SCRAM-SHA-256$4096:c3Nzc3Nzc3Nzc3Nzc3Nzcw==$QVi9uqPOl2Uh+Bv+PJx+E9cPgZ2BtZIQvoK3n736bHg=:itVbl3RRPmueDmY8YQdCODo8B0Zpg9mPKWjVVCuyENw=';

@@ -1,0 +1,3 @@
+facts:
+  PatroniConfig: {but: {}}
+noop: it is not suspended
