@@ -152,7 +152,7 @@ test-faults: .venv/ready  ## 2 h: inject every fault twice under load, or some: 
 # $(1): the default number of rounds
 rounds = --seed=$(SEED) --rounds=$(or $(ROUNDS),$(PGHA_ROUNDS),$(1)) --round="$(ROUND)" --release=$(RELEASE)
 
-test-random: .venv/ready  ## ~50 min: combine faults at random: SEED=7 ROUNDS=200, or ROUND=17
+test-random: .venv/ready  ## ~70 min: combine faults at random: SEED=7 ROUNDS=200, or ROUND=17
 	$(call on_containers,$(call rounds,30) tests/e2e/test_random.py)
 
 test-baseline: .venv/ready  ## ~80 min: compare pgha with Patroni alone under quiet defects; the same options
