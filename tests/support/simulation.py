@@ -33,6 +33,7 @@ from pgha.facts.foreign import ForeignSoftware
 from pgha.facts.gate import Gate
 from pgha.facts.host import DataDirectory, HostIdentity
 from pgha.facts.host_needs import Lack
+from pgha.facts.patroni import AppliedConfiguration
 from pgha.facts.restore import Finding, Saved
 from pgha.facts.sites import Sites
 from pgha.model.cluster import Cluster
@@ -40,6 +41,7 @@ from pgha.model.deploy import record
 from pgha.model.deploy.membership import ListedHost
 from pgha.model.deploy.record import Record
 from pgha.model.diagnosis.migration.report import Report
+from pgha.model.postgres.patroni_config import APPLIED, STRICT
 from pgha.model.procedures.states import Work
 from pgha.model.procedures.upgrade import trial_report
 from pgha.model.procedures.upgrade.major import MajorPlan, UpgradeState
@@ -553,6 +555,9 @@ def _answer_facts(simulation: Simulation) -> None:
             found = read(self, fact, **arguments)
         finally:
             is_reading.remove(name)
+        if fact is AppliedConfiguration and found:  # a removal can end strict durability
+            strict = {STRICT: run.cluster().is_strict}
+            found["configuration"] |= {**strict, APPLIED: found["configuration"][APPLIED] | strict}
         return found | {"sudo": ""} if fact is HostIdentity and simulation.sudo_password else found
 
     Host.get_fact = get_fact  # type: ignore[method-assign,assignment]
