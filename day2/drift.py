@@ -4,7 +4,7 @@
     pyinfra inventory.py day2/drift.py -y --data verify_format=json
 
 Prints what the next deploy would change, and what no deploy changes: the parameters that ALTER
-SYSTEM has set, superusers, and the roles outside the settings that can log in.
+SYSTEM has set, and the access that the settings do not give.
 Exit status: 0 if nothing differs, 3 if something does, 1 after an error.
 """
 

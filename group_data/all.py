@@ -82,6 +82,7 @@ postgresql_roles = {
     # "reporting": {"connection_limit": 5, "parameters": {"statement_timeout": "5min"}},
     # "analysts": {"login": False},                       # a group, without a password
     # "alice": {"member_of": ["analysts", "pg_monitor"]},
+    # "contractor": {"expires": "2030-06-30"},            # its password, at 00:00 UTC
     # "migrations": {"createdb": True, "bypassrls": True},
     # "debezium": {"replication": True},                  # for logical replication, see "slots"
 }
@@ -97,6 +98,12 @@ postgresql_databases = {
     #     "pool_mode": "session",                         # for LISTEN, temporary tables and others
     #     "slots": {"debezium": {}},                      # logical replication slots by name
     # },
+    # "synapse": {"owner": "app", "locale": "C"},         # and "encoding"; neither can change later
+}
+# `pgha drift` accepts this access, which you grant in SQL. Deploys neither grant nor revoke it.
+postgresql_manual_grants = {
+    # "dba": ["LOGIN", "SUPERUSER"],
+    # "migrations": ["CREATE ON DATABASE shop", "CREATE ON SCHEMA public IN shop"],
 }
 # These rules become pg_hba.conf; "method" is scram, cert or ldap. A rule applies to clients of
 # HAProxy or, with "networks", to clients that connect to the database hosts directly. "all" does

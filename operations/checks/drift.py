@@ -37,7 +37,8 @@ Parameters = Mapping[str, tuple[str, str] | None]
 _differences: dict[str, list[str]] = {}
 """By host name: the operations that would change it, and what they would not."""
 _parameters: dict[str, Parameters] = {}
-_excess: list[Excess] = []
+_members: list[tuple[bool, Node]] = []
+"""Those that answer and can be promoted, and whether each is a replica."""
 
 
 def collect(node: Node | None) -> None:
@@ -53,15 +54,30 @@ def collect(node: Node | None) -> None:
             node = changes.add_hardware(node, record.applied[node.name])
         _parameters[node.name] = comparable(node, parameters)
     if node and node.is_postgres and not node.host.is_dedicated:
-        # All members have the same roles, so only the first one lists them.
-        excess = [each for each in databases.excess_access(node) if each not in _excess]
-        _excess.extend(excess)
-        differences += [each.text for each in excess]
+        is_replica = databases.is_replica(node)
+        if is_replica is not None:
+            _members.append((is_replica, node))
     _differences[host.name] = [*dict.fromkeys(differences)]
     if _differences.keys() >= {each.name for each in inventory.get_active_hosts()}:
         for member in _parameters:
             _differences[member] += manual_parameters(member, _parameters)
-        _print(run.cluster())
+        _print(run.cluster(), _add_access())
+
+
+def _add_access() -> list[Excess]:
+    """Add the access that the settings do not give to the differences, and return it.
+
+    This opens a session in each database, so it reads one member only. A replica may lag.
+    """
+    if not _members:
+        return []
+    _, node = min(_members, key=lambda member: (member[0], member[1].name))
+    excess = databases.excess_access(node)
+    if excess is None:
+        _differences[node.name].append("could not read who has access: run `pgha check`")
+        return []
+    _differences[node.name] += [each.text for each in excess]
+    return excess
 
 
 def comparable(node: Node, parameters: Mapping[str, tuple[str, str]]) -> Parameters:
@@ -91,13 +107,13 @@ def manual_parameters(member: str, members: Mapping[str, Parameters]) -> list[st
     return lines
 
 
-def _print(cluster: Cluster) -> None:
+def _print(cluster: Cluster, excess: list[Excess]) -> None:
     hosts = {m.name: _differences[m.name] for m in inventory if _differences.get(m.name)}
     if hosts:
         run.exit_with(DRIFT_STATUS)
     left_out = [each.name for each in cluster.hosts if each.name not in _differences]
     if cluster.verify.format == "json":
-        access = [each._asdict() for each in _excess]
+        access = [each._asdict() for each in excess]
         document = {"cluster": cluster.general.name, "drift": hosts, "access": access}
         run.report(json.dumps(document | {"not_compared": left_out}, indent=2))
         return

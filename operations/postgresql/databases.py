@@ -7,6 +7,7 @@ from pyinfra import host
 from pyinfra import state as pyinfra_state
 
 from pgha.facts.databases import ServerObjects, StatementError, TemporaryRoles
+from pgha.facts.rights import Rights
 from pgha.model import databases
 from pgha.model.cluster import Node
 from pgha.model.databases import (
@@ -15,6 +16,7 @@ from pgha.model.databases import (
     excess,
     existing_objects,
     installed_extensions,
+    locales,
     slots,
 )
 from pgha.model.databases.server_state import ServerState
@@ -29,7 +31,7 @@ from pgha.model.tasks import option
 from pgha.model.text import printable, some
 from pgha.operations import Commands, guards, operation, pools, postgresql, record, run
 from pgha.operations.postgresql import extension_scripts
-from pgha.operations.util.reading import read
+from pgha.operations.util.reading import read, read_if_up
 from pgha.operations.util.run_state import per_run
 from pgha.operations.util.screen import say
 
@@ -101,6 +103,7 @@ def _keep_locks(wanted: Objects, state: ServerState) -> None:
     for name in wanted.roles.keys() & state["roles"].keys():
         role, limit = state["roles"][name], wanted.roles[name].connection_limit
         role["login"] |= wanted.roles[name].login
+        role["expires"] = wanted.roles[name].valid_until
         role["limit"] = role["limit"] or (-1 if limit is None else limit)
 
 
@@ -149,8 +152,9 @@ def refuse_unsafe(node: Node, secrets: Secrets) -> None:
     """
     wanted, applied = _wanted(node), _applied(node)
     unloaded, cron = _unloaded_extensions(node, applied), _moved_cron(wanted, applied)
+    has_locale = any(database.has_locale for database in wanted.databases.values())
     if wanted == applied and not (
-        unloaded or cron or [*absent(wanted.roles), *absent(wanted.databases)]
+        unloaded or cron or has_locale or [*absent(wanted.roles), *absent(wanted.databases)]
     ):
         return
     state = _read(node, wanted, applied)
@@ -160,6 +164,7 @@ def refuse_unsafe(node: Node, secrets: Secrets) -> None:
     _require_no_cron(cron, state)
     if not state["in_recovery"]:
         _require_droppable(wanted, state)
+        locales.refuse_changes(wanted, state)
         applied = _with_deleted(applied, state)
         existing_objects.check(wanted, applied, state, secrets.roles)
         if node.cluster.postgresql.packages == _applied_packages(node):
@@ -167,19 +172,25 @@ def refuse_unsafe(node: Node, secrets: Secrets) -> None:
         _require_valid(node, databases.reversible_changes(wanted, applied, state))
 
 
-def excess_access(node: Node) -> list[excess.Excess]:
-    """Return the access on this member that the settings do not give."""
-    wanted = _wanted(node)
-    schemas = databases.schemas_to_read(wanted, _applied(node))
+def is_replica(node: Node) -> bool | None:
+    """Return whether this member is in recovery, or None if it does not answer."""
+    schemas = databases.schemas_to_read(_wanted(node), _applied(node))
     state = read(ServerObjects, **node.server, schemas=schemas)  # `apply` has just read it
-    if state is None:
-        return []
+    return None if state is None else state["in_recovery"]
+
+
+def excess_access(node: Node) -> list[excess.Excess] | None:
+    """Return the access on a member that the settings do not give; None if it is unreadable."""
+    rights = read_if_up(Rights, node.name, **node.server, only=[*node.cluster.databases])
+    if rights is None:
+        return None
     # A deploy ends the login of a deleted role, and pgha's commands drop their own roles.
-    exempt = [*deleted_roles.known(each.settings for each in record.applied.values())]
-    if any(name.startswith("pgha_") for name in state["roles"]):
-        temporary = read(TemporaryRoles, **node.server)
-        exempt += temporary or []
-    return [*excess.find(wanted, state, exempt)]
+    wanted = _wanted(node)
+    known = deleted_roles.known(each.settings for each in record.applied.values())
+    exempt = known.keys() - wanted.roles.keys()
+    if any(right["role"].startswith("pgha_") for right in rights):
+        exempt |= {*(read_if_up(TemporaryRoles, node.name, **node.server) or ())}
+    return excess.find(wanted, node.cluster.postgresql.manual_grants, rights, exempt)
 
 
 def _wanted(node: Node) -> Objects:

@@ -66,6 +66,7 @@ SELECT json_build_object(
         ORDER BY 1),
     'roles', (SELECT json_object_agg(rolname, json_build_object(
         'login', rolcanlogin,
+        'expires', to_char(rolvaliduntil AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS'),
         'superuser', rolsuper,
         'replication', rolreplication,
         'createdb', rolcreatedb,
@@ -89,6 +90,12 @@ SELECT json_build_object(
         'open', datallowconn AND (
             {IS_UNFINISHED} OR datname = ANY (:'dumps') AND {KEEPS_CLIENTS_OUT}) IS NOT TRUE,
         'template', datistemplate,
+        'encoding', pg_encoding_to_char(encoding),
+        'locale', (
+            SELECT string_agg(DISTINCT regexp_replace(
+                replace(value, 'POSIX', 'C'), '[.]utf-?8$', '.UTF-8', 'i'), ' and ')
+            FROM jsonb_each_text(to_jsonb(d)) WHERE key IN ('datlocale', 'daticulocale')
+            OR key IN ('datcollate', 'datctype') AND datlocprovider <> 'i'),
         'limit', datconnlimit,
         'schemas', json_build_object(),
         'extensions', json_build_object(),

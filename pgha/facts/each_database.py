@@ -52,9 +52,13 @@ class EachDatabase(Fact[list[T] | None]):
 
     @override
     def command(self, psql: str, port: int) -> StringCommand:
+        return self.visit(psql, port, session.DATABASES)
+
+    def visit(self, psql: str, port: int, databases: str) -> StringCommand:
+        """Return the command for the databases that a query like session.DATABASES returns."""
         return StringCommand(
             f"cd / && sql() {{ timeout --foreground {SECONDS} {reading_psql(psql, port)}; }};",
-            "{ names=$(printf %s", QuoteString(session.DATABASES), "| sql) && {",
+            "{ names=$(printf %s", QuoteString(databases), "| sql) && {",
             *([r"printf '%s;\n'", QuoteString(self.first), ";"] if self.first else []),
             r"for name in $names; do printf '\\connect -reuse-previous=on %s\n%s\n;\n' $name",
             QuoteString(self.query),

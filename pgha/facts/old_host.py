@@ -12,10 +12,11 @@ from typing_extensions import override
 from pgha.facts import Fact
 from pgha.facts.as_owner import AS_OWNER
 from pgha.facts.foreign import PIP_PATRONI
+from pgha.facts.rights import OF_SERVER
 from pgha.model.procedures.adopt import DIRECTORY, ROUTERS, Connection, OldHost, OldMember
 
 # Commands and connection strings can contain passwords, so their values stay on the host.
-QUERY = r"""
+QUERY = rf"""
 WITH parameters AS (
     SELECT name, current_setting(name) AS value, source IN ('configuration file', 'command line') AS is_set
     FROM pg_settings
@@ -38,6 +39,7 @@ SELECT jsonb_build_object(
     'locales', ARRAY(
         SELECT datcollate::text FROM pg_database UNION SELECT datctype FROM pg_database
         UNION SELECT setting FROM pg_settings WHERE name ~ '^lc_' AND setting <> ''),
+    'rights', ARRAY(SELECT to_jsonb(item) FROM ({OF_SERVER}) item),
     'md5_roles', ARRAY(SELECT rolname FROM pg_authid WHERE rolcanlogin AND rolpassword ~ '^md5'),
     'reserved_roles', ARRAY(SELECT rolname FROM pg_authid WHERE rolpassword IS NOT NULL
         AND rolname IN ('postgres', 'replicator', 'rewind_user', 'pgbouncer', 'monitoring')),
@@ -47,7 +49,7 @@ SELECT jsonb_build_object(
         JOIN pg_stat_activity a USING (pid, client_addr) WHERE a.datid IS NULL),
     'physical_slots', ARRAY(SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical'),
     'has_health_database', EXISTS (SELECT FROM pg_database WHERE datname = 'pgha'))
-"""  # noqa: E501
+"""  # noqa: E501, S608
 SCRIPT = rf"""
 cd /; export LC_ALL=C
 postgres() {{ runuser -u postgres -- "$@" 2>/dev/null </dev/null; }}

@@ -17,7 +17,7 @@ ON_ANY_HOST = ("HostRecord",)
         # These members have no dynamic configuration, so a check reads it again.
         ("verify.py", "certificates", {"node1": 12, "node3": 7, "haproxy": 8, "pgbackrest": 5}),
         # These hosts lack their packages, so this includes the plan of an installation.
-        ("day2/drift.py", "Configure", {"node1": 12, "node3": 14, "haproxy": 8, "pgbackrest": 9}),
+        ("day2/drift.py", "Configure", {"node1": 13, "node3": 14, "haproxy": 8, "pgbackrest": 9}),
     ],
 )
 def test_a_host_gets_few_commands(script, result, limits, secrets_file, tmp_path):

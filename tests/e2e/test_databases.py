@@ -163,7 +163,7 @@ def test_a_restore_does_not_bring_back_the_login_of_a_deleted_role(
         log_in("leaver", bed.RW)
 
 
-def test_drift_reports_a_role_that_the_settings_do_not_name(
+def test_drift_reports_the_access_that_the_settings_do_not_give(
     described: bed.Run, cluster: None
 ) -> None:
     def drift() -> tuple[int, list[dict[str, str]]]:
@@ -171,11 +171,37 @@ def test_drift_reports_a_role_that_the_settings_do_not_name(
         run = bed.pyinfra("day2/drift.py", "-y", *options)
         return run.code, json.loads(run.stdout[run.stdout.index("{") :])["access"]
 
-    bed.sql(bed.primary(), "CREATE ROLE contractor LOGIN SUPERUSER")
-    status, [access] = drift()
-    assert (status, access["role"]) == (3, "contractor")
-    bed.sql(bed.primary(), access["revoke"])
+    bed.sql(
+        bed.primary(),
+        "CREATE ROLE contractor LOGIN; ALTER ROLE reporting SUPERUSER;"
+        " GRANT pg_read_all_data TO person1; GRANT CONNECT ON DATABASE shop TO team1;\n"
+        "\\connect team2\nGRANT CREATE ON SCHEMA public TO PUBLIC;",
+    )
+    status, access = drift()
+    assert status == 3
+    assert [(each["role"], each["entry"]) for each in access] == [
+        ("contractor", "LOGIN"),
+        ("person1", "MEMBER OF pg_read_all_data"),
+        ("public", "CREATE ON SCHEMA public IN team2"),
+        ("reporting", "SUPERUSER"),
+        ("team1", "CONNECT ON DATABASE shop"),
+    ]
+    bed.sql(bed.primary(), "".join(f"\\connect {e['database']}\n{e['revoke']}\n" for e in access))
     assert drift() == (0, [])
+
+
+def test_a_locale_is_set_once(described: bed.Run, cluster: None) -> None:
+    def with_locale(locale: str) -> dict[str, Any]:
+        return {**DATABASES, "synapse": {"owner": "app", "locale": locale}}
+
+    bed.deploy(*page(ROLES, with_locale("C")))
+    sql = "SELECT datcollate || datctype FROM pg_database WHERE datname = current_database()"
+    assert query("app", sql, database="synapse") == "CC"
+    refused = bed.pyinfra("deploy.py", "-y", *page(ROLES, with_locale("de")))
+    assert refused.code == 1
+    assert "exists with the locale C" in refused.stderr
+    assert bed.STARTING not in refused.stderr
+    bed.sql(bed.primary(), "DROP DATABASE synapse WITH (FORCE)")
 
 
 def test_a_role_that_is_added_again_has_its_password(described: bed.Run, cluster: None) -> None:

@@ -72,6 +72,8 @@ def test_later_deploys_change_nothing_also_after_a_failover(
     assert bed.deploy(*settings()).changes == []
     fail_over()
     assert bed.deploy(*settings()).changes == []
+    drift = bed.pyinfra("day2/drift.py", "-y", *settings())
+    assert drift.code == 0, drift.stdout
 
 
 def test_a_deploy_updates_an_extension_after_its_package(extended: bed.Run, cluster: None) -> None:

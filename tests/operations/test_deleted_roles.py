@@ -9,7 +9,7 @@ import pytest
 
 from pgha.facts.databases import RoleAccess, ServerObjects, TemporaryRoles
 from pgha.model.cluster import Node
-from pgha.model.databases import deleted_roles, excess
+from pgha.model.databases import deleted_roles
 from pgha.model.databases.deleted_roles import FORMER, Access
 from pgha.model.deploy import record
 from pgha.model.deploy.record import Record
@@ -182,14 +182,11 @@ def test_a_replica_alone_disconnects_only_a_role_that_it_refuses(
     assert bool(harness.run(steps.disconnect_clients, case).commands) == disconnects
 
 
-def test_drift_exempts_only_deleted_roles_and_that_of_an_import(
-    deployed: Deployed, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.delitem(fact_values.EXPAND, "ServerObjects")
+def test_drift_exempts_only_deleted_roles_and_that_of_an_import(deployed: Deployed) -> None:
     deployed(ALICE)
-    names = ("alice", "pgha_import_1a2b", "pgha_import_other")
-    state = server_states.server({name: server_states.role(login=True) for name in names})
-    facts = {"ServerObjects": state, "TemporaryRoles": ["pgha_import_1a2b"]}
+    login = {"privilege": "LOGIN", "kind": "", "name": "", "database": "postgres", "revoke": ""}
+    rights = [login | {"role": n} for n in ("alice", "pgha_import_1a2b", "pgha_import_other")]
+    facts = {"Rights": rights, "TemporaryRoles": ["pgha_import_1a2b"]}
     assert [each.role for each in on_node1(databases.excess_access, facts)] == ["pgha_import_other"]
 
 
@@ -362,34 +359,3 @@ def test_a_dedicated_replica_rejects_a_role_that_can_still_log_in(
     server.crash()
     with pytest.raises(psycopg.OperationalError, match="rejects connection"):
         connect(server, "alice")
-
-
-@needs_postgres
-def test_drift_names_each_other_login_and_superuser_with_its_remedies(server: Server) -> None:
-    def found(**roles: Any) -> list[excess.Excess]:
-        wanted = server_states.page({"app": {}, **roles}, {})
-        return [*excess.find(wanted, ask(server, ServerObjects, schemas={}))]
-
-    server.sql(
-        """CREATE ROLE app LOGIN; CREATE ROLE replicator LOGIN; CREATE ROLE monitoring LOGIN;
-        CREATE ROLE team"""
-    )
-    assert found() == []
-    server.sql(
-        'CREATE ROLE alice LOGIN; CREATE ROLE boss SUPERUSER; CREATE ROLE "x""\x1b" LOGIN;'
-        " CREATE ROLE superuser LOGIN SUPERUSER"
-    )
-    alice, boss, reserved, odd = found()
-    assert alice.text == (
-        "role alice can log in, but the settings do not say so. To declare it, add"
-        ' "alice": {"keep_password": True} to postgresql_roles.'
-        ' To revoke it: ALTER ROLE "alice" NOLOGIN;'
-    )
-    assert (boss.access, reserved.access) == ("is a superuser", "can log in and is a superuser")
-    assert "declare" not in boss.text
-    assert boss in found(boss={"login": False})
-    assert "give it a name" in odd.declare
-    assert odd.text.isprintable()
-    assert alice not in found(alice={"keep_password": True})
-    server.sql("".join(each.revoke for each in found()))
-    assert found() == []

@@ -17,7 +17,7 @@ RUNNING = {
 SERVER = OldServer(
     version=18, identifier="1", in_recovery=False, configured={}, running=RUNNING,
     secret_parameters=[], rules=[], locales=["en_US.UTF-8"], md5_roles=[], reserved_roles=[],
-    plain_clients=[], standbys=[], physical_slots=[], has_health_database=False,
+    plain_clients=[], standbys=[], physical_slots=[], has_health_database=False, rights=[],
 )  # fmt: skip
 BARE = OldHost(
     flags=[], release="debian trixie", locales=["en_US.utf8"], listeners={22: "sshd"}, active=[],

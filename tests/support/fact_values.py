@@ -292,6 +292,7 @@ def server_objects(short: str, _: Query) -> ServerState:
         stored = verifier(APP_PASSWORD)
         state["roles"]["app"] = RoleState(
             login=True,
+            expires=None,
             superuser=False,
             replication=False,
             createdb=False,
@@ -307,6 +308,8 @@ def server_objects(short: str, _: Query) -> ServerState:
             owner="app",
             open=True,
             template=False,
+            encoding="UTF8",
+            locale="C.UTF-8",
             limit=-1,
             parameters=[],
             schemas={"public": "pg_database_owner"},

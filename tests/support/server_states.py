@@ -20,6 +20,7 @@ def role(**values: Any) -> RoleState:
     """Return a role without a password."""
     defaults = RoleState(
         login=True,
+        expires=None,
         superuser=False,
         replication=False,
         createdb=False,
@@ -39,6 +40,8 @@ def database(owner: str = "app", **values: Any) -> DatabaseState:
         owner=owner,
         open=True,
         template=False,
+        encoding="UTF8",
+        locale="C.UTF-8",
         limit=-1,
         parameters=[],
         schemas=PUBLIC,

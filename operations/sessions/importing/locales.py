@@ -2,11 +2,11 @@
 
 import re
 
+from pgha.model.settings.databases import WITHOUT_ICU
 from pgha.model.sql import literal
 from pgha.operations.sessions.importing.catalog import Locale
 
 CODE_POINTS = re.compile(r"C|POSIX|C\.UTF-?8|PG_UNICODE_FAST", re.IGNORECASE)
-WITHOUT_ICU = ("SQL_ASCII", "EUC_JIS_2004", "LATIN10", "MULE_INTERNAL", "WIN874")
 
 
 def nearest(source: Locale) -> Locale:

@@ -7,7 +7,11 @@ from typing import Any
 import click
 
 from pgha import PROJECT
+from pgha.facts.rights import OF_DATABASE, OF_SERVER
 from pgha.model.cluster import Cluster
+from pgha.model.databases import excess, parse
+from pgha.model.databases.excess import Right
+from pgha.model.deploy import record
 from pgha.model.secrets import SHORTEST
 from pgha.model.settings.databases import RESERVED_ROLES, Extension
 from pgha.model.settings.literals import literal
@@ -30,6 +34,8 @@ def show_missing(move: Move) -> None:
     path = search_path_of_postgres(catalog.server(move.source.session), move.state.database)
     roles = [role for role in roles if role["name"] in copy["roles"]]
     entries = missing(move.primary.cluster, move.state.database, copy, roles, passwords, path)
+    rights = _rights(move, {role["name"] for role in roles})
+    entries |= manual_grants(move.primary.cluster, entries, rights)
     if not (move.state.is_dump or move.primary.cluster.has_logical_replication):
         entries["postgresql_parameters"] = {"wal_level": "logical"}  # for the way back
     if entries:
@@ -38,6 +44,28 @@ def show_missing(move: Move) -> None:
         click.echo("\nAdd this to the end of group_data/all.py, and run `pgha deploy`:\n")
         click.echo(statements(entries, own))  # not indented: Python would refuse the pasted lines
     show("Passwords:", _of_passwords(entries.get("postgresql_roles", {}), passwords))
+
+
+def _rights(move: Move, roles: Collection[str]) -> list[Right]:
+    """Return the rights of an import's roles, and those on its database and schemas."""
+    of_server = [
+        right
+        for right in move.primary.session.rows(OF_SERVER)
+        if (right["kind"], right["name"]) == ("DATABASE", move.state.database)
+        or (right["kind"] != "DATABASE" and right["role"] in roles)
+    ]
+    of_schemas = move.copy.session.rows(OF_DATABASE)
+    return [*of_server, *(right for right in of_schemas if right["name"] != move.state.name)]
+
+
+def manual_grants(
+    cluster: Cluster, entries: Mapping[str, Mapping[str, object]], rights: Collection[Right]
+) -> dict[str, dict[str, object]]:
+    """Return the entries for the rights that the settings would lack even with `entries`."""
+    settings, manual = record.settings(cluster), cluster.postgresql.manual_grants
+    wanted = parse(settings | {name: settings[name] | entries[name] for name in entries})
+    grants = excess.as_setting(excess.find(wanted, manual, rights), manual)
+    return {excess.SETTING: {**grants}} if grants else {}
 
 
 def _of_passwords(roles: Mapping[str, Any], passwords: Mapping[str, bool]) -> Iterator[str]:

@@ -9,6 +9,7 @@ from pgha.model.databases import (
     common,
     existing_objects,
     installed_extensions,
+    locales,
     ownership,
     privileges,
     slots,
@@ -16,6 +17,7 @@ from pgha.model.databases import (
 from pgha.model.databases.server_state import DatabaseState, RoleState, ServerState
 from pgha.model.secrets.scram import is_verifier_of, verifier
 from pgha.model.settings.databases import (
+    ATTRIBUTES,
     RESERVED_DATABASES,
     RESERVED_ROLES,
     Database,
@@ -153,6 +155,7 @@ def _roles(
         if current is None or current["login"] != role.login:
             options.append("LOGIN" if role.login else "NOLOGIN")
         options += _attributes(role, applied.roles.get(name), current)
+        options += _expiry(role, applied.roles.get(name), current)
         limit = _limit(role, applied.roles.get(name), current)
         if limit is not None:
             options.append(f"CONNECTION LIMIT {limit}")
@@ -179,7 +182,7 @@ def _limit(
 
 def _attributes(role: Role, applied: Role | None, current: RoleState | None) -> Iterator[str]:
     """Return the attributes that change. One that was set by hand stays."""
-    for name in ("replication", "createdb", "bypassrls"):
+    for name in ATTRIBUTES:
         is_wanted, is_set = getattr(role, name), current is not None and current.get(name)
         if is_wanted and not is_set:
             yield name.upper()
@@ -187,12 +190,21 @@ def _attributes(role: Role, applied: Role | None, current: RoleState | None) -> 
             yield f"NO{name.upper()}"
 
 
+def _expiry(role: Role, applied: Role | None, current: RoleState | None) -> Iterator[str]:
+    """Return VALID UNTIL if it changes. One that was set by hand stays, unless the role has one."""
+    expires = current["expires"] if current else None
+    if role.expires and expires != role.valid_until:
+        yield f"VALID UNTIL '{role.valid_until}+00'"
+    elif expires and not role.expires and applied and applied.expires:
+        yield "VALID UNTIL 'infinity'"
+
+
 def _databases(wanted: Objects, applied: Objects, state: ServerState) -> Iterator[Statement]:
     for name, database in present(wanted.databases).items():
         target, current = f"DATABASE {name_of(name)}", state["databases"].get(name)
         schemas = current["schemas"] if current else {}
         if current is None:
-            template = common.template_options(state)
+            template = locales.options(database, state)
             yield Statement(SHARED, f"CREATE {target} OWNER {name_of(database.owner)}{template};")
         elif current["open"] and (old := current["owner"]) != database.owner:
             # First: if this fails because a table is in use, the next deploy tries again.

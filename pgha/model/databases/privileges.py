@@ -46,7 +46,7 @@ def revoke(wanted: Objects, applied: Objects, existing: Collection[Grant]) -> It
         if name in applied.databases
     }
     roles = {name: applied.roles[name] for name in present(wanted.roles) if name in applied.roles}
-    dropped = {*_grants(Objects(roles, databases))} - {*_grants(wanted)}
+    dropped = {*declared(Objects(roles, databases))} - {*declared(wanted)}
     # A role that has become the owner meanwhile has these privileges as such, and must keep them.
     revoked = {
         g for g in existing if _by_superuser(g) in dropped and g.role != _owner(wanted, applied, g)
@@ -97,7 +97,7 @@ def grant(
       there is nothing to grant on all of them.
     + closed: the databases to which no further role may connect yet
     """
-    missing = {g for g in _grants(wanted) if g.kind != "DATABASE" or g.name not in closed}
+    missing = {g for g in declared(wanted) if g.kind != "DATABASE" or g.name not in closed}
     missing -= {*existing}
     yield from _statements(
         "GRANT", "TO", (g for g in missing if g.creator or g.kind not in READ or g[:3] in filled)
@@ -146,7 +146,7 @@ def open_to_everyone(database: str) -> Grant:
     return Grant(SHARED, "DATABASE", database, EVERYONE, "", "CONNECT")
 
 
-def _grants(objects: Objects) -> Iterator[Grant]:
+def declared(objects: Objects) -> Iterator[Grant]:
     """Return the privileges that some settings want."""
     for name, role in present(objects.roles).items():
         for group in role.member_of:

@@ -9,11 +9,13 @@ class RoleState(TypedDict):
     """A role in PostgreSQL.
 
     + limit: of connections, -1 for none
+    + expires: VALID UNTIL in UTC, as in "2030-06-30 00:00:00"
     + scram, sha256: of its password, see `is_verifier_of`
     + owner_in, named_in: the databases in which it owns something, or has privileges
     """
 
     login: bool
+    expires: str | None
     superuser: bool
     replication: bool
     createdb: bool
@@ -32,6 +34,7 @@ class DatabaseState(TypedDict):
     + open: it accepts connections, and no restore or dump is filling it. Otherwise, a deploy
       changes nothing in it, and lets no role in.
     + template: PostgreSQL refuses to drop it
+    + locale: as in the settings; several names if the parts of the locale differ
     + schemas: their owners, by name
     + extensions: the installed version, the one of the package, and whether ALTER EXTENSION can
       update to that; by name
@@ -41,6 +44,8 @@ class DatabaseState(TypedDict):
     owner: str
     open: bool
     template: bool
+    encoding: str
+    locale: str
     limit: int
     parameters: list[str]
     schemas: dict[str, str]

@@ -18,7 +18,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.hosts import Host
 from pgha.model.secrets import Secrets
 from pgha.model.settings import COMPONENTS, EFFECTS
-from pgha.model.settings.databases import Role
+from pgha.model.settings.databases import Database, Role
 from pgha.model.settings.types import Effect
 from pgha.model.tasks import command
 from pgha.model.tls import DIRECTORY
@@ -94,9 +94,10 @@ def parse(text: str) -> Record | None:
     except (ValueError, TypeError):
         return None
     # A field that the record lacks has its default, and must not look like a changed setting.
-    roles, defaults = record.settings.get("postgresql_roles", {}), Role().model_dump(mode="json")
-    for name in roles:
-        roles[name] = defaults | roles[name]
+    for setting, model in (("postgresql_roles", Role), ("postgresql_databases", Database)):
+        items, defaults = record.settings.get(setting, {}), model().model_dump(mode="json")
+        for name in items:
+            items[name] = defaults | items[name]
     return record
 
 

@@ -72,6 +72,7 @@ def build_cluster(
     for items in (postgresql.roles, postgresql.databases):
         database_rules.check_version(items.values(), postgresql.version)
     access.check(postgresql.access_rules, postgresql.ldap, postgresql.roles, postgresql.databases)
+    access.check_expiry(postgresql.access_rules, postgresql.roles)
     slots.check(cluster)
     return cluster
 

@@ -10,6 +10,7 @@ from pgha.model.cluster import Cluster
 from pgha.model.hosts import cidrs
 from pgha.model.postgres.access import ANYWHERE, SYSTEM_ROLES, client_lines, pg_hba, rule_line
 from pgha.model.settings.access import ALL, AccessRule
+from pgha.model.settings.databases import with_groups
 
 SEE = 'See "Limit who can log in" in docs/databases.md.'
 _LINE = re.compile(r"hostssl (\S+) (\S+) (\d+(?:\.\d+){3}/\d+) (\S+)")
@@ -97,7 +98,7 @@ def warnings(cluster: Cluster) -> Iterator[str]:
     proxies, rules = cluster.haproxy_hosts, [r for r in settings.access_rules if not r.networks]
     ruled = HbaFile(client_lines(cluster, dict.fromkeys(cidrs(proxies), rules)))
     for name, database in cluster.databases.items():
-        owner = Login(database.owner, name, _groups(cluster, database.owner))
+        owner = Login(database.owner, name, with_groups(cluster.postgresql.roles, database.owner))
         wanted = ruled.first_line(owner, proxies[0].address).method
         if wanted in ("cert", "ldap") and any(
             hba.first_line(owner, proxy.address).method != wanted for proxy in proxies
@@ -116,18 +117,8 @@ def accepts_certificate(cluster: Cluster, role: str) -> bool:
 def _hidden_by(cluster: Cluster, hba: HbaFile, rule: AccessRule) -> str:
     """Return a line that comes before a rule which never matches, or "" if the rule can match."""
     # "all" stands for a role or database that no other rule names.
-    login = Login(rule.role, rule.database, _groups(cluster, rule.role))
+    login = Login(rule.role, rule.database, with_groups(cluster.postgresql.roles, rule.role))
     networks = rule.networks or [*map(IPv4Network, cidrs(cluster.haproxy_hosts))]
     if any(hba.ever_uses(rule_line(cluster, str(n), rule), login, n) for n in networks):
         return ""
     return hba.first_line(login, str(networks[0][0])).text
-
-
-def _groups(cluster: Cluster, name: str) -> set[str]:
-    """Return a role with its groups, and their groups."""
-    roles, groups, added = cluster.postgresql.roles, {name}, {name}
-    while added:
-        added = {group for each in added if each in roles for group in roles[each].member_of}
-        added -= groups
-        groups |= added
-    return groups

@@ -1,12 +1,13 @@
 """Who can log in to PostgreSQL, from where and how."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from ipaddress import IPv4Network
 from typing import Annotated, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from pgha.model.errors import ClusterError
+from pgha.model.settings.databases import Role, present, with_groups
 from pgha.model.settings.parameters import OFF, ON
 from pgha.model.settings.types import DatabaseName, RoleName
 
@@ -97,3 +98,20 @@ def check(
             "postgresql_ldap cannot contain ldapbindpasswd, because settings hold no secrets",
             "Use ldapprefix and ldapsuffix, or a directory that allows anonymous searches.",
         )
+
+
+def check_expiry(rules: Collection[AccessRule], roles: Mapping[str, Role]) -> None:
+    """Raise ClusterError for a role that could still log in after it has expired.
+
+    PostgreSQL applies VALID UNTIL only to passwords of its own.
+    """
+    for name in (name for name, role in present(roles).items() if role.expires):
+        groups = {each for each in with_groups(roles, name) & roles.keys() if not roles[each].login}
+        # As in pg_hba.conf, a role's own rules replace those of its groups, and these replace ALL.
+        levels = ([r for r in rules if r.role in names] for names in ({name}, groups, {ALL}))
+        if others := {rule.method for rule in next(filter(None, levels), [])} - {"scram"}:
+            raise ClusterError(
+                f"postgresql_roles.{name} cannot expire, because postgresql_access_rules lets it"
+                f" log in with {min(others)}",
+                'Only passwords expire. Give the role a rule of its own with "method": "scram".',
+            )

@@ -185,6 +185,9 @@ class Postgresql(Component, prefix="postgresql_", group="postgres", effect=Effec
     )
     roles: Annotated[Roles, Effect.OBJECTS]
     databases: Annotated[Databases, Effect.OBJECTS]
+    manual_grants: Annotated[dict[str, tuple[str, ...]], Effect.LATER] = Field(
+        description='a list for each role, such as {"dba": ["SUPERUSER"]}'
+    )
     access_rules: AccessRules
     ldap: LdapOptions
     packages: Annotated[tuple[Package, ...], Effect.LATER] = Field(

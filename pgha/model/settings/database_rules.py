@@ -6,9 +6,11 @@ from graphlib import CycleError, TopologicalSorter
 from pgha.model.errors import ClusterError
 from pgha.model.settings import builtin
 from pgha.model.settings.databases import (
+    CODE_POINTS,
     READS,
     RESERVED_DATABASES,
     RESERVED_ROLES,
+    WITHOUT_ICU,
     Database,
     Role,
     present,
@@ -79,6 +81,22 @@ def _check_item(
     if isinstance(item, Database):
         for extension in item.extensions:
             builtin.check_extension(setting, extension)
+        _check_locale(setting, item)
+    elif item.expires and not item.login:
+        raise ClusterError(
+            f"{setting} cannot expire, because it cannot log in",
+            'Move "expires" to the members of this group.',
+        )
+
+
+def _check_locale(setting: str, database: Database) -> None:
+    locale, encoding = database.locale, database.encoding or "UTF8"
+    is_icu = locale not in (None, *CODE_POINTS)
+    if (locale == "C.UTF-8" and encoding != "UTF8") or (is_icu and encoding in WITHOUT_ICU):
+        raise ClusterError(
+            f"{setting} cannot have the locale {locale} with the encoding {encoding}",
+            "Use the locale C, or the encoding UTF8.",
+        )
 
 
 def _refuse_circles(roles: Mapping[str, Role]) -> None:
@@ -100,6 +118,12 @@ def _require_first(roles: Mapping[str, Role], databases: Mapping[str, Database])
             'Add one, such as "app": {"owner": "app"}.',
         )
     name, database = first
+    if roles[database.owner].expires:
+        raise ClusterError(
+            f"{database.owner} expires, but the health checks use it for {name}, the first"
+            " database",
+            "Put a database first whose owner does not expire.",
+        )
     if not roles[database.owner].login:
         raise ClusterError(
             f"{database.owner} cannot log in, but the health checks use it for {name}, the first"

@@ -1,6 +1,7 @@
 """Roles, databases and schemas, as `postgresql_roles` and `postgresql_databases` describe them."""
 
 from collections.abc import Mapping
+from datetime import date
 from typing import Annotated, Literal, NamedTuple, TypeVar
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
@@ -40,6 +41,23 @@ Limit = Annotated[
     Field(description="a number of connections without quotes, 0 or more, or None"),
 ]
 Flag = Annotated[bool, Field(strict=True, description="True or False")]
+# The flags of a role that are attributes in PostgreSQL, besides `login`.
+ATTRIBUTES = ("replication", "createdb", "bypassrls")
+
+# Every host has these locales of the C library, and the languages of ICU. Any other locale would
+# have to be installed on each host, also on future ones.
+CODE_POINTS = ("C", "C.UTF-8")
+Locale = Annotated[
+    str, Field(pattern=r"^(C|C\.UTF-8|[a-z]{2,3}(-[A-Z][a-z]{3})?(-([A-Z]{2}|[0-9]{3}))?)$")
+]
+WITHOUT_ICU = ("SQL_ASCII", "EUC_JIS_2004", "LATIN10", "MULE_INTERNAL", "WIN874")
+Encoding = Annotated[
+    str,
+    Field(
+        pattern=r"^(UTF8|SQL_ASCII|LATIN([1-9]|10)|ISO_8859_[5-8]|WIN(866|874|125[0-8])|KOI8[RU]"
+        r"|EUC_(CN|JP|JIS_2004|KR|TW))$"
+    ),
+]
 
 
 class Item(BaseModel):
@@ -68,6 +86,11 @@ class Role(Item):
     createdb: Flag = False
     bypassrls: Flag = False
     keep_password: Flag = False
+    expires: date | None = Field(default=None, description='a date, such as "2030-06-30"')
+
+    @property
+    def valid_until(self) -> str | None:
+        return f"{self.expires} 00:00:00" if self.expires else None
 
     @property
     def has_secret(self) -> bool:
@@ -114,6 +137,16 @@ class Database(Item):
     pool_mode: Literal["transaction", "session"] = Field(
         default="transaction", description="transaction or session"
     )
+    encoding: Encoding | None = Field(
+        default=None, description="a server encoding in upper case, such as UTF8 or LATIN1"
+    )
+    locale: Locale | None = Field(
+        default=None, description="C, C.UTF-8, or a language of ICU, such as en-US or de"
+    )
+
+    @property
+    def has_locale(self) -> bool:
+        return bool(self.encoding or self.locale)
 
     @property
     def roles(self) -> set[str]:
@@ -175,6 +208,16 @@ def present(items: Mapping[str, T]) -> dict[str, T]:
 
 def absent(items: Mapping[str, T]) -> dict[str, T]:
     return {name: item for name, item in items.items() if not item.is_present}
+
+
+def with_groups(roles: Mapping[str, Role], name: str) -> set[str]:
+    """Return a role with its groups, and their groups."""
+    groups, added = {name}, {name}
+    while added:
+        added = {group for each in added if each in roles for group in roles[each].member_of}
+        added -= groups
+        groups |= added
+    return groups
 
 
 MODELS: Mapping[str, type[Item]] = {

@@ -75,6 +75,4 @@ def test_a_major_upgrade_keeps_all_writes(home: Path) -> None:
         assert bed.sql(node, "SHOW server_version_num").startswith(str(version))
         assert_nothing_is_lost(node, pooled)
         assert bed.sql(node, PRIVILEGES).split() == ["f|t|t", "f|f|f"]
-    assert "role shop can log in" in pgha("drift", folder=folder, status=3)
-    pgha("psql", "-c", "ALTER ROLE shop NOLOGIN", folder=folder)
     assert "matches its settings" in pgha("drift", folder=folder)

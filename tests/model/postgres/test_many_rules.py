@@ -11,6 +11,7 @@ import pytest
 from pgha.model.cluster import Cluster
 from pgha.model.postgres import access, logins
 from pgha.model.postgres.access import LOOPBACK, ROLES_PER_LINE, SYSTEM_ROLES, pg_hba
+from pgha.model.settings.databases import with_groups
 from tests.support import access_model as model
 from tests.support import many_rules
 from tests.support.clusters import cluster_with
@@ -95,8 +96,12 @@ def test_each_login_has_the_same_method_as_with_a_reject_for_each_network(seed, 
     monkeypatch.setattr(access, "_direct_rules", rules_per_network)
     old = pg_hba(cluster)
     # A role outside the settings can be a member of any group.
-    members = [(name, frozenset(logins._groups(cluster, name))) for name in ("app", *USERS)]
-    members += [("stranger", frozenset(logins._groups(cluster, name))) for name in GROUPS]
+    members = [
+        (name, frozenset(with_groups(cluster.postgresql.roles, name))) for name in ("app", *USERS)
+    ]
+    members += [
+        ("stranger", frozenset(with_groups(cluster.postgresql.roles, name))) for name in GROUPS
+    ]
     members += [(name, frozenset()) for name in ("stranger", *SYSTEM_ROLES.split(","))]
     clients = [
         logins.Login(role, database, groups)

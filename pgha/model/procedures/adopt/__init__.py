@@ -2,6 +2,8 @@
 
 from typing import NamedTuple, TypedDict
 
+from pgha.model.databases.excess import Right
+
 # On each host: the script that takes it over and gives it back, and all that it has replaced.
 DIRECTORY = "/var/lib/pgha-adopt"
 SCRIPT = f"{DIRECTORY}/run"
@@ -49,6 +51,7 @@ class OldServer(TypedDict):
     secret_parameters: list[str]
     rules: list[Rule]
     locales: list[str]
+    rights: list[Right]
     md5_roles: list[str]
     reserved_roles: list[str]
     plain_clients: list[str]

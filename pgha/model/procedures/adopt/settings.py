@@ -5,7 +5,9 @@ from collections.abc import Iterable
 from ipaddress import IPv4Network
 from typing import Any
 
+from pgha.model.databases import excess
 from pgha.model.procedures.adopt import OldHost, OldServer, Rule
+from pgha.model.settings.databases import Objects, Role
 from pgha.model.settings.parameters import MANAGED, SETTINGS, is_safe
 from pgha.model.settings.types import AbsolutePath, accepts
 from pgha.model.systems.platforms import RELEASES
@@ -29,6 +31,7 @@ def settings(old: OldHost, server: OldServer) -> dict[str, Any]:
     release = RELEASES.get(old["release"].rpartition(" ")[2])
     is_distribution = release and release.postgresql == str(version) and not old["has_pgdg"]
     beside_wal = f"{old['wal'].rpartition('/')[0]}/pgha-wal"  # on the same disk, so no WAL moves
+    rights = excess.find(Objects({HEALTH: Role()}, {}), {}, server["rights"])
     return {
         "packages_source": "distribution" if is_distribution else "pgdg",
         "postgresql_version": version,
@@ -43,6 +46,7 @@ def settings(old: OldHost, server: OldServer) -> dict[str, Any]:
         # The undo of an earlier adoption disables this role's login.
         "postgresql_roles": {HEALTH: {"login": True}},
         "postgresql_databases": {HEALTH: {}},
+        excess.SETTING: excess.as_setting(rights, {}),
     }  # fmt: skip
 
 
