@@ -11,10 +11,11 @@ from pyinfra.api import StringCommand
 
 from pgha.model.cluster import ETCDCTL, Cluster, Node
 from pgha.model.hosts import Host
-from pgha.model.safety import leader, plan_switchover
+from pgha.model.safety import has_replica, leader, plan_switchover
 from pgha.model.secrets import Secrets
 from pgha.operations import Commands, haproxy, operation, preflight, run
 from pgha.operations.findings import readiness
+from pgha.operations.patroni import durability
 from pgha.operations.patroni.dynamic_config import look_at_members, read_members
 from pgha.operations.patroni.members import LOOK_HINT
 from pgha.operations.util import connection
@@ -45,12 +46,19 @@ def is_needed() -> bool:
 
 def move_primary(node: Node, secrets: Secrets, candidate: str | None) -> None:
     old, new = _plan(node.cluster, candidate)
+    is_first = run.first_of(_others(node.cluster, "postgres"))
+    is_alone = not has_replica([m for m in preflight.survey().members if m.name != new])
+    suspends = is_first and is_alone and node.cluster.is_strict_by_default
+    if suspends:
+        durability.suspend(node=node)
     run.barrier("switch over")
     if run.first_of(_others(node.cluster, "etcd")):
         move_lock(node=node, old=old, new=new)
     run.barrier("check the cluster")
-    if run.first_of(_others(node.cluster, "postgres")):
+    if is_first:
         wait_promoted(node=node)
+    if suspends:
+        durability.enforce(node=node)
     if node.is_haproxy:
         haproxy.check_writes(node=node, secrets=secrets)
 

@@ -50,6 +50,16 @@ def test_a_switchover_begins_with_a_checkpoint(script: Script) -> None:
     assert_steps(script("day2/switchover.py"), *SWITCHOVER)
 
 
+@pytest.mark.parametrize("stopped", [[], ["node3"]])
+def test_a_forced_switchover_to_the_last_replica_suspends_strict_durability(
+    script: Script, stopped: list[str]
+) -> None:
+    run = script("day2/switchover.py", {"stopped": stopped}, force="yes")
+    assert run.code == 0, run.stderr[-2000:]
+    suspension = ["Suspend strict durability: node1"] if stopped else []
+    assert run.steps == [*suspension, "Give the leader lock to the candidate: node1"]
+
+
 POOL_EVENTS = {
     "restart pgha-pause-pools": "pause", "stop pgha-pause-pools": "resume",
     "--config - || true": "switch", "state drain": "drain", "state ready": "ready",
