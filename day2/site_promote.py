@@ -25,6 +25,8 @@ if not site_roles.require_sites(node.cluster).own.primary:
     site_roles.promote(node=node)
 site_roles.wait_writing(node=node, until_followed=False)
 run.barrier("check the cluster")
+if node.cluster.is_strict_by_default and run.first_of(node.cluster.postgres_members):
+    durability.enforce(node=node)
 if node.is_haproxy:
     haproxy.check_writes(node=node, secrets=secrets)
 status.show(node)
