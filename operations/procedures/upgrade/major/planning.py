@@ -139,6 +139,8 @@ def _new_plan(node: Node, new: int) -> MajorPlan:
         ("undo", undo if plan.keeper else "only from a backup"),
         *suspension(cluster.is_strict_by_default),
     ]
+    if cluster.is_strict and len(followers) == 1:
+        rows.append(("until kept", f"writes stop while {primary} or {followers[0]} is down"))
     lines = ["", _title(node, plan), *fields(rows), *unlogged.warnings(node, primary)]
     replaced = [member.name for member in cluster.postgres_members if member.name != plan.keeper]
     lines += additions.warnings(cluster, replaced, primary, keeps_altered=True)
