@@ -66,7 +66,7 @@ SERVER = "select 'answer', host(inet_server_addr()), inet_server_port(), pg_is_i
 # With strict durability and no replica, it would wait, and so close the port to new connections.
 WRITE = (
     "select case when current_setting('synchronous_standby_names') like '%*%'"
-    " and not exists (select from pg_stat_replication) then 'commits wait for a replica'"
+    " and not exists (select from pg_stat_get_wal_senders()) then 'commits wait for a replica'"
     " when pg_logical_emit_message(true, 'pgha', 'check') is not null then 'written' end"
 )
 
