@@ -108,7 +108,7 @@ def warnings(cluster: Cluster) -> Iterator[str]:
 
 def accepts_certificate(cluster: Cluster, role: str) -> bool:
     """Return whether a rule with the method cert is among those that decide for a role."""
-    for names in ({role}, _groups(cluster, role), {ALL}):
+    for names in ({role}, with_groups(cluster.postgresql.roles, role), {ALL}):
         if rules := [rule for rule in cluster.postgresql.access_rules if rule.role in names]:
             return any(rule.method == "cert" for rule in rules)
     return False
