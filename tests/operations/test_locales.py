@@ -119,9 +119,9 @@ def test_a_planned_expiry_is_announced_and_then_fails_no_check(server: Server) -
 @pytest.mark.parametrize(
     ("entry", "problem"),
     [
-        ({"locale": "en_US.UTF-8"}, "locale cannot be"),
+        ({"locale": "en_US.UTF-8"}, "(?s)locale cannot be.*en-US instead of"),
         ({"locale": "C'"}, "locale cannot be"),
-        ({"encoding": "utf-8"}, "encoding cannot be"),
+        ({"encoding": "UTF-16"}, "encoding cannot be"),
         ({"encoding": "LATIN1", "locale": "C.UTF-8"}, "cannot have the locale C.UTF-8"),
         ({"encoding": "SQL_ASCII", "locale": "de"}, "cannot have the locale de"),
     ],
@@ -129,6 +129,14 @@ def test_a_planned_expiry_is_announced_and_then_fails_no_check(server: Server) -
 def test_an_impossible_locale_is_refused(entry: dict[str, str], problem: str) -> None:
     with pytest.raises(ClusterError, match=problem):
         cluster_with(postgresql_databases={"app": entry})
+
+
+@pytest.mark.parametrize(
+    ("encoding", "locale", "usual"), [("utf8", "posix", "C"), ("UTF-8", "C.utf8", "C.UTF-8")]
+)
+def test_other_spellings_are_accepted(encoding: str, locale: str, usual: str) -> None:
+    cluster = cluster_with(postgresql_databases={"app": {"encoding": encoding, "locale": locale}})
+    assert (cluster.databases["app"].encoding, cluster.databases["app"].locale) == ("UTF8", usual)
 
 
 @pytest.mark.parametrize(

@@ -1,10 +1,11 @@
 """Roles, databases and schemas, as `postgresql_roles` and `postgresql_databases` describe them."""
 
+import re
 from collections.abc import Mapping
 from datetime import date
 from typing import Annotated, Literal, NamedTuple, TypeVar
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field
 from pydantic_core import ErrorDetails
 
 from pgha.model.errors import ClusterError
@@ -44,11 +45,22 @@ Flag = Annotated[bool, Field(strict=True, description="True or False")]
 # The flags of a role that are attributes in PostgreSQL, besides `login`.
 ATTRIBUTES = ("replication", "createdb", "bypassrls")
 
+
+def _usual_name(name: object) -> object:
+    """Return an encoding, or a locale of CODE_POINTS, as the catalogs are compared with it."""
+    if isinstance(name, str):
+        spelling = re.sub(r"[-_]", "", name).upper()
+        return {"C": "C", "POSIX": "C", "C.UTF8": "C.UTF-8", "UTF8": "UTF8"}.get(spelling, name)
+    return name
+
+
 # Every host has these locales of the C library, and the languages of ICU. Any other locale would
 # have to be installed on each host, also on future ones.
 CODE_POINTS = ("C", "C.UTF-8")
 Locale = Annotated[
-    str, Field(pattern=r"^(C|C\.UTF-8|[a-z]{2,3}(-[A-Z][a-z]{3})?(-([A-Z]{2}|[0-9]{3}))?)$")
+    str,
+    Field(pattern=r"^(C|C\.UTF-8|[a-z]{2,3}(-[A-Z][a-z]{3})?(-([A-Z]{2}|[0-9]{3}))?)$"),
+    BeforeValidator(_usual_name),
 ]
 WITHOUT_ICU = ("SQL_ASCII", "EUC_JIS_2004", "LATIN10", "MULE_INTERNAL", "WIN874")
 Encoding = Annotated[
@@ -57,6 +69,7 @@ Encoding = Annotated[
         pattern=r"^(UTF8|SQL_ASCII|LATIN([1-9]|10)|ISO_8859_[5-8]|WIN(866|874|125[0-8])|KOI8[RU]"
         r"|EUC_(CN|JP|JIS_2004|KR|TW))$"
     ),
+    BeforeValidator(_usual_name),
 ]
 
 
@@ -141,7 +154,7 @@ class Database(Item):
         default=None, description="a server encoding in upper case, such as UTF8 or LATIN1"
     )
     locale: Locale | None = Field(
-        default=None, description="C, C.UTF-8, or a language of ICU, such as en-US or de"
+        default=None, description="C, C.UTF-8, or a language of ICU: en-US instead of en_US.UTF-8"
     )
 
     @property
