@@ -340,12 +340,18 @@ def test_the_preview_tries_the_schema_of_a_provider_and_leaves_nothing() -> None
 
 def test_the_settings_that_are_printed_for_a_provider_are_deployed() -> None:
     output = pgha("import", HOSTED, *EXCLUDED, "-y")
-    roles, databases, _ = map(ast.literal_eval, re.findall(r"= (\{ .*?, })", output))
+    roles, databases, grants, _ = map(ast.literal_eval, re.findall(r"= (\{ .*?, })", output))
     password = "SELECT rolpassword FROM pg_authid WHERE rolname = 'web'"
     roles |= {"app": {}, "shop": {}}  # they own the other databases; --data replaces the setting
-    bed.deploy(*page(roles, databases), "--data", parameters(wal_level="logical"))
+    settings = (
+        *page(roles, databases), "--data", parameters(wal_level="logical"),
+        "--data", f"postgresql_manual_grants={json.dumps(grants)}",
+    )  # fmt: skip
+    bed.deploy(*settings)
     assert in_cluster(password, "hosted") == at_source(password, "hosted")
     assert "1 of 1 table" in pgha("import", "--status")
+    drift = bed.pyinfra("day2/drift.py", "-y", *settings)
+    assert drift.code == 0, drift.stdout
 
 
 def test_other_definitions_and_privileges_of_a_provider_prevent_the_switch() -> None:

@@ -129,6 +129,8 @@ def test_other_ways_to_more_access(cluster: Deployed) -> None:
     assert owner == ["guest: OWNER OF SCHEMA public IN hr"]
     own = cluster.reports("GRANT CONNECT ON DATABASE hr TO monitoring")
     assert own == ["monitoring: CONNECT ON DATABASE hr"]
+    own = cluster.reports("ALTER ROLE monitoring SUPERUSER; GRANT pg_read_all_data TO replicator")
+    assert own == ["monitoring: SUPERUSER", "replicator: MEMBER OF pg_read_all_data"]
 
 
 def test_what_another_role_has_passed_on_is_revoked_as_that_role(cluster: Deployed) -> None:
@@ -229,6 +231,23 @@ def test_the_settings_of_an_import_leave_no_drift(cluster: Deployed) -> None:
     assert len(cluster.drift()) == 12
     cluster.manual = grants[excess.SETTING]
     assert "REPLICATION" in cluster.manual["web"]
+    assert cluster.drift() == []
+
+
+def test_the_settings_of_an_import_name_what_the_owner_inherits(cluster: Deployed) -> None:
+    cluster.server.sql(
+        'CREATE DATABASE wiki;\n\\connect wiki\nCREATE SCHEMA "a\x9b" AUTHORIZATION guest;'
+        ' GRANT USAGE ON SCHEMA "a\x9b" TO postgres; GRANT CONNECT ON DATABASE wiki TO guest'
+    )
+    entries: Any = {"postgresql_databases": {"wiki": {"owner": "app"}}}
+    before = cluster_with(postgresql_roles=ROLES, postgresql_databases=DATABASES)
+    grants = imported.manual_grants(before, entries, cluster.read(Rights, only=["wiki"]), "wiki")
+    printed, file = imported.statements(grants, ()), dict[str, Any]()
+    assert "\x9b" not in printed
+    exec(printed, file)  # noqa: S102
+    cluster.deploy(ROLES, DATABASES | entries["postgresql_databases"])
+    assert {each.role for each in cluster.drift()} == {"app", "guest"}
+    cluster.manual = file[excess.SETTING]
     assert cluster.drift() == []
 
 

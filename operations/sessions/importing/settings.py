@@ -35,7 +35,8 @@ def show_missing(move: Move) -> None:
     roles = [role for role in roles if role["name"] in copy["roles"]]
     entries = missing(move.primary.cluster, move.state.database, copy, roles, passwords, path)
     rights = _rights(move, {role["name"] for role in roles})
-    entries |= manual_grants(move.primary.cluster, entries, rights)
+    inherited = move.state.database if copy["owner"] == "postgres" else ""
+    entries |= manual_grants(move.primary.cluster, entries, rights, inherited)
     if not (move.state.is_dump or move.primary.cluster.has_logical_replication):
         entries["postgresql_parameters"] = {"wal_level": "logical"}  # for the way back
     if entries:
@@ -59,11 +60,18 @@ def _rights(move: Move, roles: Collection[str]) -> list[Right]:
 
 
 def manual_grants(
-    cluster: Cluster, entries: Mapping[str, Mapping[str, object]], rights: Collection[Right]
-) -> dict[str, dict[str, object]]:
-    """Return the entries for the rights that the settings would lack even with `entries`."""
+    cluster: Cluster, entries: Mapping[str, Mapping[str, object]], rights: Collection[Right],
+    inherited: str = "",
+) -> dict[str, dict[str, object]]:  # fmt: skip
+    """Return the entries for the rights that the settings would lack even with `entries`.
+
+    + inherited: a database in which the next deploy gives the privileges of postgres to the owner
+    """
     settings, manual = record.settings(cluster), cluster.postgresql.manual_grants
     wanted = parse(settings | {name: settings[name] | entries[name] for name in entries})
+    if database := wanted.databases.get(inherited):
+        of_postgres = [r for r in rights if (r["role"], r["kind"]) == ("postgres", "SCHEMA")]
+        rights = [*rights, *(right | {"role": database.owner} for right in of_postgres)]
     grants = excess.as_setting(excess.find(wanted, manual, rights), manual)
     return {excess.SETTING: {**grants}} if grants else {}
 

@@ -94,13 +94,11 @@ def find(
         role, privilege, name = right["role"], right["privilege"], right["name"]
         if role in ignored or (role, privilege, right["kind"], name, right["database"]) in given:
             continue
-        if right["kind"] == "DATABASE":
-            counts = name in databases
-        elif right["kind"] == "SCHEMA":
+        if right["kind"] == "SCHEMA":
             is_of_import = name.startswith(IMPORT_PREFIX) and name in exempt
             counts = right["database"] in databases and not is_of_import
-        else:  # a deploy resets the attributes and memberships of the cluster's own roles
-            counts = role not in OWN_ROLES
+        else:
+            counts = right["kind"] != "DATABASE" or name in databases
         entry, access = _words(right)
         is_usable = role in active or privilege == "SUPERUSER"
         if counts and is_usable and entry not in manual.get(role, ()):
@@ -120,6 +118,11 @@ def as_setting(excess: Iterable[Excess], manual: ManualGrants) -> dict[str, list
 
 def _given(wanted: Objects) -> Iterator[tuple[str, ...]]:
     """Yield role, privilege, kind, name and database of the rights that deploys manage."""
+    yield "replicator", "REPLICATION", "", "", SHARED
+    yield "monitoring", "MEMBER", "ROLE", "pg_monitor", SHARED
+    for name in OWN_ROLES:
+        yield name, "LOGIN", "", "", SHARED
+        yield name, "MEMBER", "ROLE", "pg_use_reserved_connections", SHARED
     for grant in privileges.declared(wanted):
         yield grant.role, grant.privilege or "MEMBER", grant.kind, grant.name, grant.database
     for name, role in present(wanted.roles).items():

@@ -2,6 +2,8 @@
 
 import json
 
+from pgha.model.text import printable
+
 ON_ONE_LINE = 60
 
 
@@ -11,7 +13,9 @@ def literal(value: object) -> str:
         return "{" + ", ".join(f"{literal(k)}: {literal(v)}" for k, v in value.items()) + "}"
     if isinstance(value, list):
         return "[" + ", ".join(map(literal, value)) + "]"
-    return json.dumps(value, ensure_ascii=False) if isinstance(value, str) else repr(value)
+    if isinstance(value, str):
+        return printable(json.dumps(value, ensure_ascii=False))
+    return repr(value)
 
 
 def wrapped(value: object) -> str:
