@@ -11,9 +11,9 @@ from pgha.model.errors import ClusterError
 from pgha.model.hosts import GROUPS
 from pgha.operations import failed_hosts, packaged, run
 from pgha.operations.internals import patches
-from pgha.operations.preflight import hosts
+from pgha.operations.preflight import history, hosts
 from pgha.operations.procedures.leaving import connections
-from pgha.operations.util import connection
+from pgha.operations.util import connection, invocation
 from pgha.operations.util.errors import report_errors
 from pgha.operations.util.run_state import once
 
@@ -27,8 +27,11 @@ def begin(context: click.Context) -> None:
     patches.after_inventory(run.keep_text)
     if screen := context.obj:  # of the command `pgha`
         patches.after_inventory(lambda: state.add_callback_handler(screen))
+    else:
+        history.command = invocation.describe(context, "pyinfra")
     if tasks.own_script:
         patches.after_inventory(packaged.begin)
+    patches.after_inventory(lambda: state.add_callback_handler(history.AtFirstOperation()))
     if run.task().name == "remove":
         patches.after_inventory(connections.choose)
     if run.tasks():
@@ -37,8 +40,15 @@ def begin(context: click.Context) -> None:
         patches.after_inventory(failed_hosts.begin)
     # Without any host, pyinfra does not even run deploy.py, and exits with status 0. So a --limit
     # without a match, or a misspelt inventory, has to fail here.
-    context.call_on_close(run.finish)
+    context.call_on_close(_finish)
     signal.signal(signal.SIGINT, run.interrupt)  # pyinfra's own handler exits with status 0
+
+
+def _finish() -> None:
+    try:
+        run.finish()
+    finally:
+        history.end()
 
 
 @once

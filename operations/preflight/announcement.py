@@ -9,7 +9,14 @@ from pgha.facts.patroni import PatroniConfig, PatroniStatus
 from pgha.facts.pgbouncer import PoolLimit
 from pgha.facts.postgresql import ParameterValues, RestartParameters
 from pgha.model.cluster import Cluster, Node
-from pgha.model.deploy.plan import SWITCHOVER, Running, ends_sessions, new_watchdog, plan
+from pgha.model.deploy.plan import (
+    SWITCHOVER,
+    Running,
+    changes_for_history,
+    ends_sessions,
+    new_watchdog,
+    plan,
+)
 from pgha.model.inventory import zones
 from pgha.model.postgres import logins
 from pgha.model.secrets import replaced_passwords
@@ -25,7 +32,7 @@ from pgha.operations.packages import side_effects
 from pgha.operations.patroni.dynamic_config import due_restarts
 from pgha.operations.pgbackrest import restore_test
 from pgha.operations.postgresql import deleted_roles, unlogged
-from pgha.operations.preflight import backup
+from pgha.operations.preflight import backup, history
 from pgha.operations.preflight.entrance import survey
 from pgha.operations.preflight.releases import platform_of
 from pgha.operations.record import applied
@@ -72,6 +79,7 @@ def announce(node: Node) -> None:
     groups = plan(node.cluster, records, running, later, secrets) | host_changes(node.cluster)
     if run.task() is not RENEWAL:
         groups |= deleted_roles.plan(node)
+        history.note_settings(changes_for_history(node.cluster, records.values()))
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
     if run.includes_phase("etcd") and (names := etcd_peers.decide(node).restarting):

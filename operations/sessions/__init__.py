@@ -29,7 +29,7 @@ from pgha.model.tls import PATRONI_CURL
 from pgha.operations import preflight, run
 from pgha.operations.internals import runs, transport
 from pgha.operations.internals.patches import ASKPASS
-from pgha.operations.preflight import hosts
+from pgha.operations.preflight import history, hosts
 from pgha.operations.util import connection, spawning, ssh, ssh_prompts
 from pgha.operations.util.failures import AGAIN, ProgramError
 from pgha.operations.util.screen import Screen, begin
@@ -66,6 +66,8 @@ def enter(path: Path, task: str, confirms: bool) -> Cluster:
             preflight.enter()
         finally:
             screen.close()
+        history.begin_unless_asking()
+    click.get_current_context().call_on_close(history.end)
     return run.cluster()
 
 
@@ -146,6 +148,12 @@ def find_member(cluster: Cluster, is_replica: bool = False) -> str:
     test = f"{curl}/replica | grep -q streaming" if is_replica else f"{curl}/leader"
     problem = "no replica is streaming" if is_replica else "there is no primary"
     return find(cluster.postgres_members, test, problem)
+
+
+def unlock_sudo(name: str) -> None:
+    """Ask for sudo's password, if `find` has seen that a host needs one."""
+    if name in _without_sudo:
+        connection.sudo_password(name)
 
 
 def start(name: str, words: Sequence[str], user: str = "postgres", **streams: Any) -> Process:

@@ -13,6 +13,7 @@ from typing import Any
 import gevent
 
 from pgha.model.cluster import Cluster
+from pgha.model.diagnosis import history
 from pgha.model.diagnosis.why import events, promotions
 from pgha.model.diagnosis.why.events import FOLLOWS, HOLDS_LOCK, Event, Kind
 from pgha.model.diagnosis.why.promotions import Promotion
@@ -103,6 +104,15 @@ class Journals:
     def close(self) -> None:
         for shell in self.shells.values():
             shell.kill()
+
+    @property
+    def unread(self) -> list[str]:
+        return [host.name for host in self.cluster.hosts if host.name not in self.shells]
+
+    def runs(self) -> list[history.Run]:
+        """Return the history of all hosts. Call this last: it gives up the hosts that are slow."""
+        script = f"awk 1 {history.DIRECTORY}/* </dev/null 2>/dev/null"
+        return history.merge(self._on([*self.shells], lambda name: self._run(name, script)))
 
     def around(self, at: float, since: float) -> list[Event]:
         """Return the events that lead to a time, not earlier than `since`, and those after it."""

@@ -22,6 +22,7 @@ from pgha.model.secrets import store
 from pgha.model.secrets.scram import is_verifier_of, verifier
 from pgha.operations import sessions
 from pgha.operations.secrets import secrets_source
+from pgha.operations.sessions import audit
 from pgha.operations.util.failures import ProgramError
 
 NAMED_USER = r"\buser *= *'?([^\s'&]+)|://([^:@/]+)[^/]*@"
@@ -85,6 +86,7 @@ def psql(cluster: Cluster, is_replica: bool, is_superuser: bool, options: Option
     user = named[1] or named[2] if named else given.get("-U")
     command = psql_command.script(options)
     name = sessions.find_member(cluster, is_replica)
+    audit.begin(cluster, name)
     with ExitStack() as stack:
         if user:
             login = _superuser(cluster) if user == "postgres" else ""

@@ -15,6 +15,7 @@ from pgha.model.safety import PatroniMember, follows, leader, promotable, withou
 from pgha.model.systems.logs import Cause
 from pgha.operations import guards, pools, preflight, sessions
 from pgha.operations.patroni import additions, durability, next_start
+from pgha.operations.preflight import history
 from pgha.operations.util.failures import AGAIN, ProgramError
 from pgha.operations.util.reading import read, read_if_up
 from pgha.operations.util.screen import confirm, step, tell, warn
@@ -47,6 +48,7 @@ def restart(cluster: Cluster, name: str) -> None:
         confirm(f"{name} is the primary: writes wait, and sessions without a pool end")
     else:
         _check_replica(cluster, name)
+    history.begin()
     if member.is_leader:
         read(Checkpoint, name, fresh=True, **node.server)
     away = pools.away_from(node, member, members) if member.is_healthy else nullcontext()
@@ -71,6 +73,7 @@ def reinit(cluster: Cluster, name: str) -> None:
     _check_replica(cluster, name)
     if warning := additions.loss(cluster, name, primary):
         warn(warning)
+    history.begin()
     words = ["patronictl", "reinit", cluster.general.name, name, "--force", "--wait"]
     with _without_replica(cluster, name):
         with step(f"re-create {name}"):

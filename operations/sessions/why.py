@@ -9,8 +9,10 @@ from pathlib import Path
 import click
 
 from pgha.model.cluster import Cluster
+from pgha.model.diagnosis.history import requested_by
+from pgha.model.diagnosis.why.causes import REQUESTED, cause_of
 from pgha.model.diagnosis.why.events import Event, Kind
-from pgha.model.diagnosis.why.incident import Incident
+from pgha.model.diagnosis.why.incident import NOTICE_SECONDS, Incident
 from pgha.model.diagnosis.why.promotions import Promotion
 from pgha.model.diagnosis.why.report import Report, is_healthy, local
 from pgha.model.errors import ClusterError
@@ -36,19 +38,20 @@ def explain(cluster: Cluster, time: float | None) -> None:
             promotions.append(Promotion(journals.now, ""))
         if not promotions:
             click.echo("The journals and Patroni's history show no change of the primary.")
-            for note in (*_gaps(journals, [], _unread(journals)), *_late_journals(journals, 0)):
+            for note in (*_gaps(journals, [], journals.unread), *_late_journals(journals, 0)):
                 click.echo(note)
             return
         chosen = promotions[-1] if time is None else min(promotions, key=lambda p: abs(p.at - time))
         before = max((p for p in promotions if p < chosen), default=Promotion(0, ""))
         end = min((p.at for p in promotions if p > chosen), default=inf)
         events = journals.around(chosen.at, before.at)
-    unread = _unread(journals)
-    own = [event for event in events if before.at < event.at < end]
-    incident = Incident(own, chosen.at, chosen.host, cluster.patroni.loop_wait + 3, before.host)
+        unread = journals.unread
+        own = [event for event in events if before.at < event.at < end]
+        incident = Incident(own, chosen.at, chosen.host, cluster.patroni.loop_wait + 3, before.host)
+        requester = _requester(journals, incident)
     notes = [*_gaps(journals, events, unread), *_others(promotions, chosen)]
     notes += _late_journals(journals, min(chosen.at, time or inf))
-    report = Report(cluster, incident, members, unread, notes)
+    report = Report(cluster, incident, members, unread, notes, requester)
     if time is not None and abs(chosen.at - time) > NEAR_SECONDS:
         click.echo(f"No change is known around {local(time):%F %R %Z}. This is the nearest one.\n")
     click.echo(manual.with_commands(report.text()))
@@ -70,8 +73,11 @@ def save(name: str, text: str) -> Path:
     return path
 
 
-def _unread(journals: Journals) -> list[str]:
-    return [host.name for host in journals.cluster.hosts if host.name not in journals.shells]
+def _requester(journals: Journals, incident: Incident) -> str:
+    if cause_of(incident) not in REQUESTED:
+        return ""
+    requests = incident.find(Kind.SWITCHOVER, Kind.FORCED, since=incident.followed - NOTICE_SECONDS)
+    return requested_by(journals.runs(), requests[-1].at if requests else incident.at)
 
 
 def _late_journals(journals: Journals, since: float) -> Iterator[str]:

@@ -25,6 +25,8 @@ from pgha.model.settings.options import Options
 from pgha.model.tasks import ANY, TASKS
 from pgha.operations import sessions
 from pgha.operations.internals.log import LastErrors
+from pgha.operations.preflight import history
+from pgha.operations.util import invocation
 from pgha.operations.util.connection import SUDO_PASSWORD
 from pgha.operations.util.errors import original
 from pgha.operations.util.failures import ProgramError
@@ -196,6 +198,7 @@ def program() -> str:
 
 def enter(task: str, confirms: bool = False, **data: object) -> Cluster:
     """Return this cluster, if a task without a script may begin. `data` has its options."""
+    _note_command()
     logger.addHandler(LastErrors())
     if TASKS[task].runs_in != ANY:  # the others, such as psql, print all that their program does
         with suppress(OSError):  # a full disk here must not prevent a backup
@@ -204,6 +207,11 @@ def enter(task: str, confirms: bool = False, **data: object) -> Cluster:
     cluster = sessions.enter(inventory(), task, confirms)
     ctx_inventory.get().get_override_data().update(data)
     return cluster
+
+
+def _note_command() -> None:
+    context = click.get_current_context()
+    history.command = invocation.describe(context, context.command_path)
 
 
 def host(name: str) -> str:
@@ -219,6 +227,7 @@ def run(
     task: str, data: Mapping[str, object] | None = None, *arguments: str, confirms: bool = False
 ) -> None:
     """Run the script of a task for this cluster, and exit with its status."""
+    _note_command()
     meta = click.get_current_context().meta
     verbose, has_own_steps = "pgha.verbose" in meta, "pgha.only_cluster" not in meta
     scripts.run(inventory(), TASKS[task].script, data, arguments, confirms, verbose, has_own_steps)

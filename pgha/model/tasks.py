@@ -56,6 +56,8 @@ class Task:
     + backup: what it does while a backup is running. It "spares" it; it "warns" that it may end it,
       after which the backup starts again; a deploy "plans" that warning only if it restarts
       something; or it "waits", since it takes longer than a backup is repeated for.
+    + history: when the hosts record its beginning. If it asks a question while it runs, it calls
+      `history.begin` "itself" after the answer.
     """
 
     name: str
@@ -73,6 +75,7 @@ class Task:
     finishes: State = NONE
     site: Literal["any", "writing", "single"] = "any"
     backup: Literal["spares", "warns", "plans", "waits"] = "warns"
+    history: Literal["at once", "itself", "never"] = "at once"
 
     @property
     def writes_settings(self) -> bool:
@@ -96,7 +99,7 @@ def _harmless(name: str, script: str = "", options: str = "", **more: object) ->
 
 def _query(name: str, script: str = "", options: str = "", **more: object) -> Task:
     """Return a harmless task that prints an answer."""
-    return _harmless(name, script, options, answers=True, **more)
+    return _harmless(name, script, options, answers=True, **{"history": "never", **more})
 
 
 DEPLOYS = "phases replaced_hosts new_repository restarts new_data drop bootstrap rotate ca renew"
@@ -110,15 +113,16 @@ TASKS = {task.name: task for task in (
     _query("drift", "day2/drift.py", DEPLOYS, is_partial=True, runs_in=USUAL | OUTAGES),
     _query("logs"),
     _query("why"),
+    _query("history"),
     _query("top"),
     _query("positions", uses=("postgres",)),
     _query("live", uses=()),
-    _query("psql"),
-    _query("patronictl"),
-    _query("pgbackrest", uses=REPOSITORY, needs=REPOSITORY),
+    _query("psql", history="itself"),
+    _query("patronictl", history="itself"),
+    _query("pgbackrest", uses=REPOSITORY, needs=REPOSITORY, history="itself"),
     _query("password", "day2/show_secrets.py", "secret", argument="secret", uses=()),
     _harmless("client-certificate", "day2/client_certificate.py", "role", argument="role", uses=()),
-    _harmless("export-monitoring", "day2/export_monitoring.py", "into"),
+    _harmless("export-monitoring", "day2/export_monitoring.py", "into", history="never"),
 
     Task("deploy", "deploy.py", f"{DEPLOYS} as_of anyway", may_exclude=True,
          runs_in=USUAL | OUTAGES, backup="plans"),
@@ -137,10 +141,11 @@ TASKS = {task.name: task for task in (
          when="force", needs=(), runs_in=ROLES_ARE_FREE | NO_PRIMARY),
     Task("failover", "day2/failover.py", "candidate confirm", "candidate",
          needs=(), runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
-    Task("restart", options="anyway", uses=SERVERS, needs=(),
+    Task("restart", options="anyway", uses=SERVERS, needs=(), history="itself",
          runs_in=ROLES_ARE_FREE | PAUSED | NO_PRIMARY),
     _harmless("reconnect", uses=(*MEMBERS, "haproxy"), runs_in=~NO_PRIMARY),
-    Task("reinit", uses=SERVERS, needs=(), locks=False, runs_in=ROLES_ARE_FREE | PAUSED),
+    Task("reinit", uses=SERVERS, needs=(), locks=False, runs_in=ROLES_ARE_FREE | PAUSED,
+         history="itself"),
     Task("reboot", "day2/reboot.py", "reboot_host max_transaction_seconds anyway", "reboot_host",
          needs=(), runs_in=USUAL | WAY_BACK, backup="waits"),
     Task("drill", "day2/drill.py", "fault confirm", "fault", runs_in=USUAL, site="writing",
@@ -186,22 +191,24 @@ TASKS = {task.name: task for task in (
          needs=(), runs_in=USUAL | WAY_BACK | PAUSED | NO_PRIMARY, finishes=UPGRADE),
 
     _query("import --status", options="anyway", uses=MEMBERS, runs_in=~NO_PRIMARY),
-    Task("import", options="anyway", uses=MEMBERS, needs=(), locks=False,
+    Task("import", options="anyway", uses=MEMBERS, needs=(), locks=False, history="itself",
          runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing", backup="spares"),
-    Task("import --switch", options="anyway", uses=MEMBERS, needs=(),
+    Task("import --switch", options="anyway", uses=MEMBERS, needs=(), history="itself",
          runs_in=USUAL | WAY_BACK | PAUSED | NO_QUORUM, site="writing", backup="spares"),
     Task("import --back", options="anyway", uses=MEMBERS, needs=(), runs_in=~NO_PRIMARY,
-         site="writing", backup="spares"),
-    _harmless("import --finish", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing"),
-    _harmless("import --cancel", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing"),
+         site="writing", backup="spares", history="itself"),
+    _harmless("import --finish", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing",
+              history="itself"),
+    _harmless("import --cancel", uses=MEMBERS, runs_in=~NO_PRIMARY, site="writing",
+              history="itself"),
     Task("adopt", "day2/adopt.py", "confirm",
          runs_in=IMPORT | OUTAGES, finishes=ADOPTION, site="single"),
     Task("adopt --undo", "day2/adopt_undo.py", "confirm",
          runs_in=IMPORT | OUTAGES, finishes=ADOPTION),
     Task("remove", "day2/remove.py", "leaving leaving_group", "leaving", runs_in=USUAL,
-         backup="waits"),
+         backup="waits", history="itself"),
     Task("destroy", "day2/destroy.py", "delete_backups confirm", needs=(), runs_in=ANY,
-         backup="waits"),
+         backup="waits", history="itself"),
 )}  # fmt: skip
 RENEWAL = TASKS["rotate certificates"]
 # etcd does not depend on the version of PostgreSQL, and may need a repair beside the old replica.

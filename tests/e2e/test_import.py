@@ -178,6 +178,9 @@ def test_a_canceled_import_leaves_nothing() -> None:
     kill_after("subscribe", "import", SOURCE, "-y")
     kill_after("clean up the source", "import", "--cancel", "-y")
     pgha("import", "--cancel", "-y")
+    *_, begun, killed, canceled = json.loads(pgha("history", "--json"))["runs"]
+    assert begun["command"].startswith("pgha import ... ")
+    assert (killed["result"], canceled["result"]) == ("no end", "succeeded")
     assert at_source(TRACES) == ""
     assert bed.sql(bed.primary(), "SELECT FROM pg_database WHERE datname = 'shop'") == ""
 

@@ -1,8 +1,12 @@
 """A switchover moves the primary if all members that answer are healthy, or is refused."""
 
+import json
+import socket
+
 from pgha.chaos import steps
 from tests.e2e.support import deadlines
 from tests.e2e.support import testbed as bed
+from tests.e2e.support.upgrading import pgha
 
 
 def switchover(*arguments: str) -> bed.Run:
@@ -28,6 +32,21 @@ def test_a_switchover_moves_the_primary_to_the_candidate(cluster: None) -> None:
         connection.execute("SELECT pg_logical_emit_message(true, 'test', 'write')")
     assert bed.deploy().changes == []
     assert bed.primary() == new
+
+
+def test_the_history_and_why_name_who_has_asked(cluster: None) -> None:
+    new = replicas()[0]
+    assert switchover("--data", f"candidate={new}").code == 0
+    run = json.loads(pgha("history", "--json"))["runs"][-1]
+    assert (run["task"], run["result"]) == ("switchover", "succeeded")
+    assert f"--data candidate={new}" in run["command"]
+    assert {*bed.NODES} <= {*run["hosts"]}
+    assert run["id"] in bed.on(new, "journalctl -t pgha-history _UID=0 -o cat")
+    assert f"@{socket.gethostname()}`started" in "".join(pgha("why").split())
+
+    pgha("psql", "-c", "SELECT 'hunter2'")
+    run = json.loads(pgha("history", "--json"))["runs"][-1]
+    assert (run["command"], run["result"]) == ("pgha psql ...", "succeeded")
 
 
 def test_a_switchover_is_refused_while_a_replica_does_not_stream(cluster: None) -> None:

@@ -20,6 +20,7 @@ COMMANDS = {
     "drift": ["drift", "plan"],
     "logs": ["logs node1"],
     "why": ["why"],
+    "history": ["history"],
     "top": ["top", "top --queries"],
     "psql": ["psql -c 'SELECT 1'"],
     "patronictl": ["patronictl list"],

@@ -12,6 +12,7 @@ from pyinfra.connectors.fake import FakeConnector as _Fake
 from pyinfra.connectors.util import CommandOutput as _Output
 
 from tests.inventories import running as _running
+from tests.support.simulation import HISTORY as _HISTORY
 
 _run, _connect = _Fake.run_shell_command, _Fake.connect
 _logins: list[str] = []
@@ -23,7 +24,8 @@ def _record(**values):
 
 
 def _recorded(self, command, print_output=False, print_input=False, **arguments):
-    operation = self.host.executing_op_hash
+    # The history is written beside the operations.
+    operation = None if _HISTORY in str(command) else self.host.executing_op_hash
     names = self.state.get_op_meta(operation).names if operation else ()
     fails = (
         self.host.name == "@fake/node1" and "irewall" in str(names) and "pgha-new" in str(command)

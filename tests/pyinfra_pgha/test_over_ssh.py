@@ -1,5 +1,6 @@
 """Own steps on a real sshd, beside the simulated cluster: the connection, and its passwords."""
 
+import json
 import os
 import re
 import subprocess
@@ -101,6 +102,32 @@ def test_a_large_file_goes_both_ways_while_the_keys_are_renewed(web: Web, protoc
     ]
     web.succeeds(steps, ssh_file_transfer_protocol=protocol)
     assert (web.home / "back").read_bytes() == content
+
+
+@pytest.mark.skipif(Path("/etc/pgha").exists(), reason="it would write this machine's history")
+@pytest.mark.parametrize(
+    ("last", "statuses"),
+    [
+        ("server.shell('true')", [None, 0]),
+        ("server.shell('false')", [None, 1]),
+        ("server.shell(f'{logged}; kill -INT {os.getpid()}; sleep 1')", [None, 130]),
+        ("server.shell(f'{logged}; kill -KILL {os.getpid()}')", [None]),
+    ],
+)
+def test_the_history_gets_the_end_of_a_run(web: Web, last: str, statuses: list[int | None]):
+    journal = web.home / "journal"
+    (web.keys / "bin/logger").write_text(f"#!/bin/sh\ncat >>{journal}\n")
+    (web.keys / "bin/logger").chmod(0o755)
+    steps = [
+        "from pgha.operations.preflight import history",
+        "from pgha.operations.util import connection",
+        "connection.unlock_sudo(['web'])",
+        "history.begin_on(['web'], history._send)",
+        f"logged = 'until test -s {journal}; do sleep 0.1; done'",
+        last,
+    ]
+    web.run(steps, _sudo_password=SUDO_PASSWORD)
+    assert [json.loads(line)["status"] for line in journal.read_text().splitlines()] == statuses
 
 
 def test_a_command_has_its_input_terminal_and_status(web: Web):

@@ -53,7 +53,7 @@ def main(home: Path, arguments: list[str]) -> None:
         ),
         patch.multiple(
             login, SOCKET_DIR=str(home), unlisted=unlisted, store=store, secrets_source=Mock(),
-            inventory=Mock(get_host=lambda _: None),
+            inventory=Mock(get_host=lambda _: None), audit=Mock(),
         ),
         patch.object(connection, "given_sudo_password", lambda _: ""),
         patch.object(operating, "enter", lambda _: cluster),

@@ -99,6 +99,7 @@ USES = {
     "drift": Use("drift", changes=False, code=3),
     "logs": Use("logs @fake/node3"),
     "why": Use("why"),
+    "history": Use("history"),
     "positions": Use("positions", changes=False),
     "top": Use("top @fake/node3 --queries"),
     "live": Use("live", changes=False, code=1),

@@ -82,6 +82,7 @@ PROGRAMS = {
     "drift": READ,
     "logs": _prints("journalctl", "Failed to open the journal: Input/output error"),
     "why": _prints(r"sudo sh$", "sudo: unable to execute /usr/bin/sh: Input/output error"),
+    "history": _prints(r"sudo sh$", "sudo: unable to execute /usr/bin/sh: Input/output error"),
     "positions": _prints("pgha-early-failover position", "sh: 1: Cannot fork"),
     "top": _prints("psql", NO_SERVER, 2),
     "psql": _prints("eval .*/pgha-pipe-", NO_SERVER, 2),

@@ -7,6 +7,8 @@ facts get the output of tests/inventories/fake.py. Waits take no time, and no he
 import json
 import os
 import re
+import shlex
+import subprocess
 import sys
 import time
 from dataclasses import asdict, dataclass, field, replace
@@ -18,6 +20,7 @@ import gevent
 from pyinfra.api import Host
 from pyinfra.api.exceptions import ConnectError
 from pyinfra.connectors.fake import FakeConnector
+from pyinfra.connectors.util import CommandOutput
 
 from pgha.agents.findings.model import ARCHIVE, RETURN, TAKE_OVER, Unmet
 from pgha.agents.site_guard import protocol
@@ -49,6 +52,7 @@ from pgha.model.procedures.upgrade.minor import Update
 from pgha.model.safety import EtcdMember, PatroniMember
 from pgha.operations import checks, run, sessions
 from pgha.operations.checks import reads
+from pgha.operations.preflight.history import APPEND
 from pgha.operations.procedures import drill
 from pgha.operations.sessions import accidents, put_back
 from pgha.operations.sessions.copies import look, migration, tool
@@ -62,6 +66,7 @@ NODES = ("node1", "node2", "node3")
 PLAN = MajorPlan(18, 19, f"{PREFIX}node2", f"{PREFIX}node3", "7", "2026-03-01 12:00:00 UTC")
 NEEDS = {"gate": TAKE_OVER, "data": TAKE_OVER, "start": RETURN, "archive": ARCHIVE}
 PROMPTED = "prompted_sudo_password"
+HISTORY = "--tag pgha-history"
 
 is_reading: list[str] = []
 logged_reads = set[object]()
@@ -86,6 +91,7 @@ class Simulation:
     + log: the file that gets a line for each command that changes a host
     + reads: the file that gets a line for each command that reads a host. With it, the checks run
     + history: the file that gets the state after each command, as a killed run would leave it
+    + records: the folder in which each host has its files for `pgha history`, and its `logger`
     + runs_sessions: the tasks that talk to PostgreSQL run their own code, which gets no answer
     + site: "follows" or "writes" with another site, "alone" if that is lost, "" without one
     """
@@ -117,6 +123,7 @@ class Simulation:
     log: str = os.devnull
     reads: str = ""
     history: str = ""
+    records: str = ""
     runs_sessions: bool = False
     # By host, what commands have done: replaced programs, and the steps of a restore.
     outdated: dict[str, list[str]] = field(default_factory=dict)
@@ -425,6 +432,16 @@ class Simulation:
             with Path(self.history).open("a") as history:
                 history.write(json.dumps(asdict(self), sort_keys=True) + "\n")
 
+    def record(self, host: str, command: str) -> str:
+        """Return a script that writes the history of a host, below the folder `records`."""
+        if not self.records:
+            return "cat >/dev/null"
+        root = f"{self.records}/{host}"
+        words = shlex.split(command)
+        own = APPEND.replace(" /etc/", f" {root}/etc/").replace(" /var/", f" {root}/var/")
+        own = own.replace("timeout 5 logger", f"{root}/logger")
+        return shlex.join(["sh", "-c", own, *words[words.index(APPEND) + 1 :]])
+
     def note(self, host: str, command: object) -> None:
         with Path(self.log).open("a") as log:
             log.write(f"{host}: {str(command)[-80:]!r}\n")
@@ -438,6 +455,11 @@ class Simulation:
             status = 1
         elif "sudo -n true" in command:
             status = 77 * bool(self.sudo_password)
+        elif HISTORY in command:
+            return ["sh", "-c", self.record(host, command)]
+        elif self.records and command.endswith("sudo sh"):
+            files = f"s| /var/| {self.records}/{host}/var/|"
+            return ["sh", "-c", f"sed -u '{files}; s/curl\\|journalctl/true/g' | sh"]
         elif "/pgha-pipe-" in command and "mkfifo" in command:
             return ["sh", "-c", f"cat >/dev/null; echo {MARK}"]
         elif "pgha-early-failover position" in command:
@@ -471,6 +493,10 @@ def install(description: str, kind: type[Simulation] = Simulation) -> Simulation
         assert not (simulation.sudo_password and options.get("_sudo")) or (
             simulation.sudo_password in passwords
         )
+        if HISTORY in str(command):
+            script, line = simulation.record(name, command), f"{options['_stdin']}\n".encode()
+            done = simulation.records and subprocess.run(["sh", "-c", script], input=line)
+            return not (done and done.returncode), CommandOutput([])
         if self.host.executing_op_hash and name not in is_reading:
             parts = [(p, p.connector_arguments) for p in getattr(command, "parts", ())]
             for part, given in parts or [(command, options)]:
@@ -512,7 +538,7 @@ def _replace_sessions(simulation: Simulation) -> None:
     accidents.show = put_back.restore = note  # type: ignore[assignment]
     look.psql = note  # type: ignore[assignment]
     migration.measure = lambda *_: Report("app", note(), [])
-    vars(looking)["explain"] = note
+    vars(looking)["explain"] = vars(looking)["show_history"] = note
     drill._run_trials = lambda *_: note() or []
     # After an adoption, `pgha` becomes a deploy.
     vars(moving_in)["os"] = SimpleNamespace(execve=lambda *_: sys.exit(0))

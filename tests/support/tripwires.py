@@ -106,7 +106,7 @@ ADOPTION_STEPS = [
 # The other tasks, and why they need no step.
 ELSEWHERE = {
     "They open no session": {
-        "logs", "why", "positions", "live", "patronictl", "pgbackrest", "password",
+        "logs", "why", "history", "positions", "live", "patronictl", "pgbackrest", "password",
         "client-certificate", "export-monitoring", "reconnect", "quarantine",
     },
     "tests/e2e/test_copies.py shows that even a superuser reaches nothing": {"psql --at", "try"},

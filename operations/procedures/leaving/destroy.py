@@ -10,7 +10,7 @@ from pgha.model.tasks import command
 from pgha.model.text import listed
 from pgha.operations import Commands, operation, preflight, run
 from pgha.operations.pgbackrest import claim, last_backup, place, repositories
-from pgha.operations.preflight import secrets_id
+from pgha.operations.preflight import history, secrets_id
 from pgha.operations.preflight.confirm import require_confirmation
 from pgha.operations.procedures.leaving import backups, services, software, traces, uninstall
 from pgha.operations.procedures.leaving.traces import PARTS
@@ -113,6 +113,8 @@ def confirm(cluster: Cluster) -> None:
     if state.is_executing or run.is_preview():
         more = " and its backups" if deletes_backups else ""
         require_confirmation(cluster.general.name, [*lines, ""], more)
+    if state.is_executing:
+        history.begin()
     host.noop("confirmed")
 
 

@@ -13,7 +13,7 @@ from pgha.model.text import listed
 from pgha.operations import Commands, operation, own_steps, packages, preflight, run
 from pgha.operations.patroni import durability
 from pgha.operations.postgresql import unlogged
-from pgha.operations.preflight import secrets_id
+from pgha.operations.preflight import history, secrets_id
 from pgha.operations.procedures import switchover
 from pgha.operations.procedures.leaving import connections, members, planning, services, uninstall
 from pgha.operations.procedures.leaving.planning import Departure, Plan
@@ -122,6 +122,7 @@ def announce(node: Node, plan: Plan) -> None:
     if state.is_executing:
         run.echo("\n".join(lines))
         confirm("This deletes data on the hosts that leave")
+        history.begin()
     elif run.is_preview():
         run.report("\n".join(lines))
     host.noop("this only prints the plan")

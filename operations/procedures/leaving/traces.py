@@ -10,6 +10,7 @@ from pgha.agents.site_guard.settings import FILE as SITE_SETTINGS
 from pgha.facts.etcd import DROP_IN as ETCD_DROP_IN
 from pgha.facts.footprint import MatchingPaths
 from pgha.model.cluster import ETCDCTL, Node
+from pgha.model.diagnosis import history
 from pgha.model.procedures import adopt
 from pgha.model.procedures.upgrade import major
 from pgha.model.secrets import overlays
@@ -87,7 +88,8 @@ def of(node: Node) -> dict[str, Traces]:
              "/usr/local/sbin/pgha-*", "/etc/ssh/ssh_config.d/*-pgha*", system.SYSCTL,
              system.JOURNALD, system.LOGIND, system.TMPFILES, system.WATCHDOG, *system.UPDATE_TOOLS,
              apt.NO_MAIN_CLUSTER.path, apt.PGDG_SOURCES),
-            ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY, f"{home}/pgha-upgrade.log", LIBRARY),
+            ("/etc/sysusers.d/pgha-*.conf", adopt.DIRECTORY, f"{home}/pgha-upgrade.log", LIBRARY,
+             history.DIRECTORY),
         ),
     }  # fmt: skip
 

@@ -11,6 +11,7 @@ from pgha.model.cluster import Cluster
 from pgha.model.errors import ClusterError
 from pgha.model.text import some
 from pgha.operations import sessions
+from pgha.operations.preflight import history
 from pgha.operations.sessions.importing import (
     address,
     dump,
@@ -82,6 +83,7 @@ def resume(primary: Primary, database: str | None) -> int:
 
 
 def _copy(move: Move) -> int:
+    history.begin()
     if move.state.is_dump:
         return 0 if dump.copy(move) else DIFFERENT
     subscription.copy(move)
@@ -105,6 +107,7 @@ def move_writes(
         raise ClusterError("the copy is not complete yet", "Run `pgha import` to continue it.")
     switch.settle(move)  # at once, if an interrupted switch has left both sides closed
     if move.state.is_switched == to_cluster:
+        history.begin()  # this run may have completed an interrupted one
         click.echo(f"{str(move.writer).capitalize()} has the writes already.")
     elif not move.is_replicating:
         raise ClusterError(

@@ -6,6 +6,7 @@ import click
 
 from pgha.model.errors import ClusterError
 from pgha.model.sql import name_of
+from pgha.operations.preflight import history
 from pgha.operations.sessions.importing import (
     fence,
     obstacles,
@@ -33,6 +34,7 @@ def finish(move: Move, without: Sequence[str]) -> None:
     if has_source and not without:
         remainder.require_no_late_writes(move)
     confirm("The source receives no more changes, so there is no way back afterwards")
+    history.begin()
     state.has_way_back = False
     move.primary.save(state)
     replication.unsubscribe(cluster)
@@ -61,6 +63,7 @@ def cancel(move: Move) -> None:
         )
     has_source = not state.is_dump and _has_source(move)
     confirm(f"This drops the database {state.database} in the cluster")
+    history.begin()
     state.is_canceled = True
     move.primary.save(state)
     if has_source:

@@ -17,6 +17,7 @@ from pgha.model.secrets.scram import verifier
 from pgha.model.settings.databases import RESERVED_ROLES
 from pgha.model.sql import literal, name_of
 from pgha.model.text import count, every, some
+from pgha.operations.preflight import history
 from pgha.operations.sessions.importing import (
     access,
     address,
@@ -72,6 +73,7 @@ def switch(move: Move, way_back: bool, without: Sequence[str] = ()) -> None:
     show(f"Not copied to {new}:", without)
     show("Roles that cannot log in to the cluster:", _without_password(move))
     confirm(f"Writes stop for some seconds, sessions end, and {old} stays read-only")
+    history.begin()
     both = Comparison(move, old, new)
     try:
         results = _prepare(move, both, way_back, without)

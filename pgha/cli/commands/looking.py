@@ -13,6 +13,7 @@ from pgha.model.metrics import PROMETHEUS_PORT
 from pgha.model.procedures import times
 from pgha.model.text import table
 from pgha.operations import sessions
+from pgha.operations.sessions.audit import show as show_history
 from pgha.operations.sessions.positions import compare
 from pgha.operations.sessions.top import show_queries, show_sessions
 from pgha.operations.sessions.why import explain
@@ -111,6 +112,22 @@ def why(words: Sequence[str]) -> None:
         time = moment.at + times.SECONDS["D"] / 2 * moment.is_day
     cluster = enter("why")
     explain(cluster, time)
+
+
+@command(HEADING)
+@json_option
+def history(is_json: bool) -> None:
+    """Show who has changed the cluster, and when.
+
+    It lists the runs that the hosts have recorded, the oldest first. A run with "no end" is still
+    running, was killed, or has lost its hosts.
+
+    \b
+        pgha history
+        pgha history --json
+    """
+    cluster = enter("history")
+    show_history(cluster, is_json)
 
 
 @command(HEADING)

@@ -27,7 +27,7 @@ from pgha.model.procedures import times
 from pgha.model.procedures.restore.targets import Target, at_time, parse_target
 from pgha.operations import sessions
 from pgha.operations.procedures.restore.source import own_repository
-from pgha.operations.sessions import login
+from pgha.operations.sessions import audit, login
 from pgha.operations.sessions.copies import look, migration, tool
 from pgha.operations.sessions.reconnect import reconnect
 from pgha.operations.sessions.restart import reinit, restart
@@ -35,6 +35,8 @@ from pgha.operations.sessions.restart import reinit, restart
 HEADING = "Operate"
 # Everything after the command belongs to the other program, also what looks like an option.
 PASSED_ON = {"ignore_unknown_options": True, "allow_interspersed_args": False}
+# The commands of patronictl and pgbackrest that the history leaves out.
+READING = ("list", "topology", "history", "show-config", "version", "info", "repo-ls", "help")
 
 
 @command(HEADING, context_settings=PASSED_ON)
@@ -223,7 +225,10 @@ def patronictl(arguments: Sequence[str]) -> None:
     \b
         pgha patronictl list
     """
-    name = sessions.find(enter("patronictl").postgres_members)  # also without a primary
+    cluster = enter("patronictl")
+    name = sessions.find(cluster.postgres_members)  # also without a primary
+    if arguments and arguments[0] not in READING:
+        audit.begin(cluster, name)
     sessions.execute(name, ["patronictl", *arguments])
 
 
@@ -237,7 +242,10 @@ def pgbackrest(arguments: Sequence[str]) -> None:
     """
     cluster = enter("pgbackrest")
     words = ("pgbackrest", f"--stanza={cluster.stanza}", *arguments)
-    sessions.execute(sessions.find(cluster.backup_hosts), words)
+    name = sessions.find(cluster.backup_hosts)
+    if arguments and arguments[0] not in READING:
+        audit.begin(cluster, name)
+    sessions.execute(name, words)
 
 
 @command(HEADING, "export-monitoring")

@@ -107,6 +107,24 @@ def ends_sessions(groups: Iterable[str]) -> bool:
     return any(cost in ENDING_SESSIONS or cost.startswith(RESTARTS) for cost in groups)
 
 
+def changes_for_history(cluster: Cluster, applied: Iterable[Record]) -> list[str]:
+    """Return the names of the settings that change. Only numbers and switches have their values.
+
+    Any text can be a secret, and so can any value of PostgreSQL's parameters.
+    """
+    changes = set()
+    wanted = settings(cluster)
+    for record in applied:
+        for name, new in wanted.items():
+            old = record.settings.get(name, new) if record.version else new
+            if isinstance(old, Mapping) and isinstance(new, Mapping):
+                changes |= {f"{name}.{key}" for key in {*old, *new} if old.get(key) != new.get(key)}
+            elif old != new:
+                has_numbers = all(isinstance(each, int | float | None) for each in (old, new))
+                changes.add(_change(name, old, new) if has_numbers else name)
+    return sorted(changes)
+
+
 def _changed_settings(
     applied: Iterable[Record], wanted: Mapping[str, Any]
 ) -> dict[str, tuple[Any, Any]]:

@@ -42,6 +42,11 @@ def refuse_tracked(path: Path) -> None:
         )
 
 
+def commit(path: Path) -> str:
+    """Return the commit of a file's repository, with "-dirty" if tracked files differ from it."""
+    return _git(path, "describe", "--always", "--dirty", "--abbrev=12", "--exclude=*")
+
+
 def _is_encrypted(path: Path) -> bool:
     """Return whether this clone runs the filter of git-crypt or transcrypt for a file."""
     name = _git(path, "check-attr", "filter", "--", path.name).rpartition(": ")[2]

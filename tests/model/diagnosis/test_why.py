@@ -7,16 +7,19 @@ primary and the one before. The others have a host, and a line of its journal.
 from dataclasses import replace
 from itertools import combinations
 from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
 
 from pgha.chaos.catalogue import FAULTS
+from pgha.model.diagnosis.history import Entry, Run
 from pgha.model.diagnosis.why.causes import Cause, cause_of
 from pgha.model.diagnosis.why.events import Kind, parse
 from pgha.model.diagnosis.why.incident import Incident
 from pgha.model.diagnosis.why.promotions import Promotion, merge, of_history
 from pgha.model.diagnosis.why.report import Report
-from pgha.operations.sessions.why import save
+from pgha.operations.sessions.why import _requester, save
 from tests.support.clusters import cluster_with
 
 JOURNALS = {path.stem: path for path in sorted((Path(__file__).parent / "journals").iterdir())}
@@ -66,6 +69,17 @@ def without(incident: Incident, *unwanted: object) -> Incident:
 def report(incident: Incident, *unread: str, **settings: str) -> str:
     both = Report(cluster_with(**settings), without(incident, *unread), {}, unread)
     return " ".join(f"{both.text()} {both.markdown()}".split())
+
+
+def test_a_switchover_names_who_has_asked() -> None:
+    incident = recorded("switchover-overloaded")
+    entry = Entry(id="1", user="alice", machine="pc", task="switchover", command="pgha switchover")
+    run = Run(entry.model_copy(update={"seconds": 300, "status": 0}), incident.at - 200, [])
+    journals: Any = SimpleNamespace(runs=lambda: [run])
+    report = Report(cluster_with(), incident, {}, requester=_requester(journals, incident))
+    for text in (report.text(), report.markdown()):
+        assert "`alice@pc` started `pgha switchover` at" in text
+    assert _requester(journals, recorded("pg-ctl-stop")) == ""
 
 
 def test_each_fault_that_changes_the_primary_has_a_cause() -> None:

@@ -86,6 +86,7 @@ class Cause(Enum):
         self.sentence, self.advice = sentence, advice
 
 
+REQUESTED = (Cause.SWITCHOVER, Cause.FORCED, Cause.RESTORE, Cause.SITE)
 OF_HANG = {
     hangs.Cause.DISK_HANGS.value: Cause.DISK_HUNG,
     hangs.Cause.DISK_FAILS.value: Cause.DISK_FAILED,

@@ -37,6 +37,7 @@ class Report:
     + members: what each Patroni that answers reports about itself
     + unread: the hosts whose journal could not be read
     + notes: what else a reader has to know
+    + requester: who has asked for this change, if it was requested
     """
 
     cluster: Cluster
@@ -44,6 +45,7 @@ class Report:
     members: Mapping[str, Mapping[str, Any]]
     unread: Sequence[str] = ()
     notes: Sequence[str] = ()
+    requester: str = ""
 
     def text(self) -> str:
         width = max(min(shutil.get_terminal_size((200, 0)).columns, 200) - 16, 40)
@@ -93,6 +95,7 @@ class Report:
         cause = cause_of(self.incident)
         return [
             ("cause", cause.sentence.format(self.incident.old)),
+            *([("request", self.requester)] if self.requester else []),
             ("writes", self._writes()),
             ("commits", self._commits(cause)),
             *(
