@@ -28,7 +28,7 @@ def begin(context: click.Context) -> None:
     if screen := context.obj:  # of the command `pgha`
         patches.after_inventory(lambda: state.add_callback_handler(screen))
     else:
-        history.command = invocation.describe(context, "pyinfra")
+        history.command = invocation.describe(context, "pyinfra", run.task().options.split())
     if tasks.own_script:
         patches.after_inventory(packaged.begin)
     patches.after_inventory(lambda: state.add_callback_handler(history.AtFirstOperation()))

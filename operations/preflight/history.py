@@ -28,6 +28,7 @@ from pgha.model.text import printable
 from pgha.model.tls import DIRECTORY as DEPLOYED
 from pgha.operations import run
 from pgha.operations.internals import runs
+from pgha.operations.internals.patches import PROMPTED
 from pgha.operations.preflight.entrance import survey
 from pgha.operations.util.run_state import per_run
 
@@ -149,7 +150,7 @@ def _describe(settings: Sequence[str]) -> Entry:
 
 
 def _send(name: str, lines: Iterable[str]) -> bool:
-    joins = name in survey().nodes and run.task().name == "deploy"
+    joins = name in survey().nodes and run.task().name in ("deploy", "adopt")
     is_written = False
     for line in lines:
         script = shlex.join(["sh", "-c", APPEND, "sh", "runs", "joins" * joins])
@@ -157,5 +158,8 @@ def _send(name: str, lines: Iterable[str]) -> bool:
         # The connection may be another one by the end, as after a reboot.
         with suppress(Exception), gevent.Timeout(WRITE_SECONDS, False):
             host = inventory.get_host(name)
-            is_written, _ = host.run_shell_command(script, _sudo=True, _stdin=line)
+            has_password = PROMPTED in host.connector_data
+            if not has_password:  # pyinfra would ask for one if it saw sudo refuse
+                script = f"exec 2>/dev/null; sudo -n {script}"
+            is_written, _ = host.run_shell_command(script, _sudo=has_password, _stdin=line)
     return is_written

@@ -14,7 +14,7 @@ from pgha.model.text import listed
 from pgha.operations import sessions
 from pgha.operations.preflight import history
 from pgha.operations.sessions.journals import Journals
-from pgha.operations.util import ssh
+from pgha.operations.util import ssh, ssh_prompts
 from pgha.operations.util.failures import ProgramError
 from pgha.operations.util.screen import tell
 
@@ -48,6 +48,7 @@ def _send(name: str, lines: Iterable[str]) -> bool:
     # In a session of its own, ssh survives Ctrl-C.
     streams: dict[str, Any] = {"stdout": DEVNULL, "stderr": DEVNULL, "start_new_session": True}
     process: Any = sessions.start(name, words, "root", bufsize=0, **streams)
+    ssh_prompts.unattended.add(process.pid)  # the program has the terminal
     try:
         with process.stdin:
             for line in lines:

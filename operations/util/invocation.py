@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from collections.abc import Collection
 
 import click
 from click.core import ParameterSource
@@ -17,15 +18,18 @@ SHOWN = {
 }  # fmt: skip
 
 
-def describe(context: click.Context, program: str) -> str:
-    """Return a command as it was typed, with the options in their long form."""
+def describe(context: click.Context, program: str, options: Collection[str] = ()) -> str:
+    """Return a command as it was typed, with the options in their long form.
+
+    + options: the names in `--data` that are pgha's. The user's own steps may read any other one.
+    """
     words = []
     for parameter in context.command.params:
         name = str(parameter.name)
         is_typed = context.get_parameter_source(name) is ParameterSource.COMMANDLINE
         if not (is_typed and (value := context.params.get(name))):
             continue
-        values = _shown(name, [*map(str, value if isinstance(value, tuple) else [value])])
+        values = _shown(name, [*map(str, value if isinstance(value, tuple) else [value])], options)
         flag = max(parameter.opts, key=len)
         if not isinstance(parameter, click.Option):
             words += values
@@ -36,12 +40,12 @@ def describe(context: click.Context, program: str) -> str:
     return f"{program} {shlex.join(words)}".rstrip()
 
 
-def _shown(name: str, values: list[str]) -> list[str]:
+def _shown(name: str, values: list[str], options: Collection[str]) -> list[str]:
     if name in ("data", "settings"):
         pairs = (value.partition("=")[::2] for value in values)
-        return [f"{key}={_value(given, key in Options.model_fields)}" for key, given in pairs]
+        return [f"{key}={_value(given, key in options)}" for key, given in pairs]
     if name == "operations":  # scripts, or a function and its arguments
-        return values if values[0].endswith(".py") else [values[0], HIDDEN]
+        return values if all(each.endswith(".py") for each in values) else [values[0], HIDDEN]
     if name == "arguments":  # the first one is a database, or a command of another program
         first = values[:1] if re.fullmatch(r"\w[\w-]*", values[0]) else []
         return values if values == first else [*first, HIDDEN]

@@ -38,6 +38,8 @@ problems: dict[str, str] = {}
 """By host, the prompt that its latest login could not answer, as the reason for a failure."""
 has_failed = Event()
 """Set when the run has failed. No question about a host key then delays its error."""
+unattended: set[int] = set()
+"""The sessions of processes whose logins get only the answers that are known already."""
 _seconds_asked: list[float] = []  # for each answer; all greenlets wait meanwhile
 _host_keys: dict[str, tuple[str, str]] = {}  # by problem: the address and the fingerprint
 _is_trusted: dict[str, bool] = {}  # by problem
@@ -57,15 +59,17 @@ def answering(host: Host, account: str) -> Iterator[Path]:
             with listener.accept()[0] as client, suppress(OSError):
                 request = os.fsdecode(client.makefile("rb").read())
                 process, kind, prompt = request.split(":", 2)
-                os.kill(int(process), 0)  # ask nothing for a login that was given up
+                # This fails for a login that was given up, so nothing is asked for it.
+                may_ask = os.getsid(int(process)) not in unattended
                 times[request] += 1
                 if kind == "none":  # such as a request to touch a security key
-                    screen.tell(prompt)
+                    if may_ask:
+                        screen.tell(prompt)
                     continue
                 if kind == "confirm":
-                    answer = _ask(prompt, kind)
+                    answer = _ask(prompt, kind) if may_ask else None
                 else:
-                    answer = _answer(host, account, prompt, times[request])
+                    answer = _answer(host, account, prompt, times[request], may_ask)
                 if answer is not None:
                     client.sendall(os.fsencode(f"{answer}\n"))
 
@@ -80,8 +84,9 @@ def answering(host: Host, account: str) -> Iterator[Path]:
             server.kill()
 
 
-def _answer(host: Host, account: str, prompt: str, attempt: int) -> str | None:
+def _answer(host: Host, account: str, prompt: str, attempt: int, may_ask: bool) -> str | None:
     """Return the answer to a prompt, if any. ssh repeats a prompt if the answer was wrong."""
+    ask_once = _ask_once if may_ask else _typed.get
     if key := HOST_KEY.match(prompt):
         problem = f"{UNKNOWN} of {key[1]}: {key[2]} {key[3]}"
         if _is_trusted.get(problem):
@@ -94,7 +99,7 @@ def _answer(host: Host, account: str, prompt: str, attempt: int) -> str | None:
         given = str(host.data.get("ssh_key_password") or "")
         if given and attempt == 1:
             return given
-        if attempt == 1 + bool(given) and (typed := _ask_once(prompt)):
+        if attempt == 1 + bool(given) and (typed := ask_once(prompt)):
             return typed
         name = f"the SSH key {key[1]}"
         problem = f"the passphrase of {name} is wrong" if attempt > 1 else f"{name} {LOCKED}"
@@ -103,7 +108,9 @@ def _answer(host: Host, account: str, prompt: str, attempt: int) -> str | None:
     password = host.data.get("ssh_password")
     if password and prompt.startswith((f"{account}'s password: ", f"({account}) ")):
         return str(password)
-    return _ask_once(prompt) if prompt.endswith("'s password: ") and attempt == 1 else _ask(prompt)
+    if prompt.endswith("'s password: ") and attempt == 1:
+        return ask_once(prompt)
+    return _ask(prompt) if may_ask else None
 
 
 def may_ask_about(name: str) -> bool:

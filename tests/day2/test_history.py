@@ -151,6 +151,16 @@ def test_a_command_has_no_secret(line: str, recorded: str, cluster: Cluster) -> 
     assert SECRET not in str(cluster.lines("node1"))
 
 
+def test_data_for_own_steps_is_hidden_even_with_the_name_of_an_option(cluster: Cluster) -> None:
+    (cluster.folder / "config.py").write_text("import pyinfra_pgha.configure\n")
+    (cluster.folder / "deploy.py").write_text(
+        "import pyinfra_pgha\npyinfra_pgha.deploy_cluster()\n"
+    )
+    run = cluster.pgha(f"deploy -y --set secret={SECRET}")
+    commands = [each["command"] for each in cluster.runs()]
+    assert commands == ["pgha deploy --set secret=... --yes"], run.output
+
+
 @pytest.mark.parametrize("name", ["deploy", "restart", "patronictl"])
 def test_a_failure_is_recorded(name: str, cluster: Cluster) -> None:
     assert cluster.pgha(LINES.get(name, USES[name].line), task=name).code == 1

@@ -130,6 +130,37 @@ def test_the_history_gets_the_end_of_a_run(web: Web, last: str, statuses: list[i
     assert [json.loads(line)["status"] for line in journal.read_text().splitlines()] == statuses
 
 
+def test_the_history_asks_for_no_password_of_sudo(web: Web):
+    steps = [
+        "from pgha.operations.preflight import history",
+        "assert not history._send('web', ['{}'])",
+    ]
+    assert "sudo password" not in web.succeeds(steps)
+
+
+def test_the_history_asks_for_no_passphrase_but_uses_a_known_one(web: Web):
+    key, asked, askpass = (web.home / name for name in ("key", "asked", "askpass"))
+    key.write_bytes((web.keys / "right").read_bytes())
+    key.chmod(0o600)
+    subprocess.run(["ssh-keygen", "-qp", "-a1", "-N", "phrase", "-f", key], check=True)
+    askpass.write_text(f"#!/bin/sh\necho >>{asked}; echo phrase\n")
+    askpass.chmod(0o755)
+    web.variables |= {"SSH_ASKPASS": str(askpass), "SSH_ASKPASS_REQUIRE": "force"}
+    steps = [
+        "from pyinfra import inventory",
+        "from pgha.operations.preflight import history",
+        "from pgha.operations.sessions import audit",
+        "from pgha.operations.util import ssh, ssh_prompts",
+        "audit.sessions._ssh = lambda name, line: ssh.command(inventory.get_host(name), line)",
+        "history.APPEND = 'cat'",
+        "assert audit._send('web', [])",
+        "ssh_prompts._typed.clear()",
+        "assert not audit._send('web', [])",
+    ]
+    web.succeeds(steps, ssh_key=str(key), _sudo_password=SUDO_PASSWORD)
+    assert asked.read_text() == "\n"
+
+
 def test_a_command_has_its_input_terminal_and_status(web: Web):
     steps = [
         "server.shell('test $(wc -c) = 3000001', _stdin='x' * 3000000)",
