@@ -157,6 +157,10 @@ def around_commands(host: Host, wrapper: Callable[[Host, Callable[[], Any]], Any
             vars(host)[method.__name__] = partial(call, method)
 
 
+def has_sudo_password(host: Host) -> bool:
+    return PROMPTED in host.connector_data
+
+
 def send_sudo_password(host: Host, password: str = "") -> None:
     """Send sudo's password on stdin. Over SSH, pyinfra would put it into each command line.
 

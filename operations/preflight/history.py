@@ -28,7 +28,7 @@ from pgha.model.text import printable
 from pgha.model.tls import DIRECTORY as DEPLOYED
 from pgha.operations import run
 from pgha.operations.internals import runs
-from pgha.operations.internals.patches import PROMPTED
+from pgha.operations.internals.patches import has_sudo_password
 from pgha.operations.preflight.entrance import survey
 from pgha.operations.util.run_state import per_run
 
@@ -158,7 +158,7 @@ def _send(name: str, lines: Iterable[str]) -> bool:
         # The connection may be another one by the end, as after a reboot.
         with suppress(Exception), gevent.Timeout(WRITE_SECONDS, False):
             host = inventory.get_host(name)
-            has_password = PROMPTED in host.connector_data
+            has_password = has_sudo_password(host)
             if not has_password:  # pyinfra would ask for one if it saw sudo refuse
                 script = f"exec 2>/dev/null; sudo -n {script}"
             is_written, _ = host.run_shell_command(script, _sudo=has_password, _stdin=line)

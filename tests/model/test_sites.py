@@ -69,7 +69,7 @@ def test_only_a_new_second_site_follows_and_no_deploy_changes_a_role():
     assert following["standby_cluster"]["host"] == "10.1.0.11,10.1.0.12,10.1.0.13"
     promoted = {key: value for key, value in following.items() if key != "standby_cluster"}
     for live in (following, promoted | {"pgha_site": following["pgha_site"] | {"term": 7}}):
-        assert patroni_config.merge(live, patroni_config.dynamic_configuration(SECOND)).patch == {}
+        assert patroni_config.merge_settings(live, SECOND).patch == {}
 
 
 def test_the_other_site_reaches_postgresql_but_not_etcd():

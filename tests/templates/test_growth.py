@@ -22,8 +22,11 @@ DOCUMENT = """
 const shown = {};
 const node = () => Object.assign([], { append: Array.prototype.push, setAttribute() {} });
 const document = {
-  createElement: node, createElementNS: node,
-  getElementById: (id) => ({ replaceChildren: (...nodes) => { shown[id] = nodes; } }),
+  createElement: node,
+  getElementById: (id) => ({
+    replaceChildren: (...nodes) => { shown[id] = nodes; },
+    content: { firstChild: { cloneNode: () => Object.assign(node(), { firstChild: node() }) } },
+  }),
 };
 """
 

@@ -414,7 +414,8 @@ def test_patroni_bootstraps_with_checksums_and_utf8(platform: str) -> None:
     if platform != "debian":  # its packages would log to the data directory
         assert bootstrap["dcs"]["postgresql"]["parameters"].pop("logging_collector") == "off"
     assert bootstrap["dcs"]["postgresql"]["parameters"].pop("random_page_cost") == 1.1
-    assert bootstrap["dcs"] == {**wanted, "pgha_applied": wanted}
+    without_replica = {"synchronous_mode_strict": False}
+    assert bootstrap["dcs"] == {**wanted, **without_replica, "pgha_applied": wanted}
 
 
 @by_platform
