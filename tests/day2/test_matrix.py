@@ -63,6 +63,9 @@ def test_a_task_works_or_is_refused_before_any_change(
 def _require_no_backup_lost(name: str, messages: str, changes: list[str]) -> None:
     if "this waits for its end" in messages:
         assert (TASKS[name].backup, changes[0]) == ("waits", "pgbackrest: 'the backup has ended'")
+    elif name == "quarantine":  # no backup may start again
+        assert "all archiving, backups and expiry" in messages
+        assert "it starts again by itself" not in messages
     elif "it starts again by itself" in messages:
         assert TASKS[name].backup != "spares"
     else:
