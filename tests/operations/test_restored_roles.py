@@ -208,7 +208,9 @@ def test_a_replica_counts_only_if_it_has_passed_the_archive(
     assert restored.sql(OPEN) == "kept", "an earlier target does not show that it is current"
 
 
-@pytest.mark.parametrize("lock", ["NOLOGIN", "VALID UNTIL '2020-01-01'", "CONNECTION LIMIT 0"])
+@pytest.mark.parametrize(
+    "lock", ["NOLOGIN", "VALID UNTIL '2020-01-01'", "CONNECTION LIMIT 0", "RENAME TO gone"]
+)
 def test_a_lock_on_any_replica_stays(live: Server, restored: Restored, lock: str) -> None:
     restored.start()
     restored.sql(f"ALTER ROLE app {lock}")

@@ -57,6 +57,8 @@ BEGIN
         UPDATE saved s SET login = s.login AND d.login, expiry = least(s.expiry, d.expiry),
             sessions = CASE d.sessions WHEN 0 THEN 0 ELSE s.sessions END
         FROM doubtful d WHERE d.name = s.name AND NOT {is_newest};
+        DELETE FROM saved WHERE NOT {is_newest} AND EXISTS (TABLE doubtful)
+        AND name NOT IN (SELECT name FROM doubtful);
     ELSIF {source} = ANY (versions) THEN
         -- An undo keeps the roles that are unchanged since the restore, and those that it removed.
         UPDATE saved s SET login = r.login, password = coalesce(r.password, s.password),
