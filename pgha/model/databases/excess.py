@@ -1,4 +1,4 @@
-"""Access that the settings do not give. A drift check reports it, and no deploy revokes it."""
+"""Access that the settings do not give. A drift check reports it."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
