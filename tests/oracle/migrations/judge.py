@@ -33,7 +33,8 @@ LOCKED = """SELECT coalesce(relid, relation)::regclass::text
 FROM pg_locks LEFT JOIN pg_partition_ancestors(relation) ON true WHERE pid = pg_backend_pid()"""
 PAUSED = "SELECT FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
 ROUND = """SELECT xact_start FROM pg_stat_activity
-WHERE datname = %s AND query LIKE '%%pgha_observe(%%' AND wait_event = 'PgSleep'"""
+WHERE datname = %s AND query LIKE '%%pgha_observe(%%' AND wait_event = 'PgSleep'
+AND xact_start IS NOT NULL"""
 # Two samples have a pause of 0.05 s between them, so a lock that both have seen is too long.
 LIMIT = 0.04
 DEADLINE_SECONDS = 120
@@ -198,12 +199,16 @@ def _run_until_paused(statement: str, session: Connection, control: Connection) 
 
 
 def _wait_for_samples(control: Connection, database: str) -> None:
-    """Wait until the observer has begun and ended two samples."""
+    """Wait until the observer has begun and ended two samples.
+
+    PostgreSQL reads xact_start before wait_event. So the first round may be one that had already
+    woken up, and its sample may be older than the lock.
+    """
     rounds = set[object]()
 
     def has_sampled() -> bool:
         rounds.update(control.execute(ROUND, [database]))
-        return len(rounds) > 2
+        return len(rounds) > 3
 
     _wait_until(has_sampled)
 
