@@ -241,6 +241,9 @@ def test_a_restore_and_its_undo_open_no_door(old_data_removed: None) -> None:
         assert not logs_in("bob", "old")
         assert undo(newest_old_data()).code == 0
         assert (logs_in("carol", "new"), logs_in("eve", "new")) == (True, False)
+        for node in {*bed.NODES} - {bed.primary()}:
+            label = bed.on(node, "cat /data/pgdata/backup_label.old")
+            assert f"START TIMELINE: {timeline()}" in label, "it never ran with the old passwords"
     finally:
         sql("DROP ROLE IF EXISTS bob, carol, eve")
 

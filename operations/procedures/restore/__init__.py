@@ -100,7 +100,7 @@ def _recreate_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> None:
         finish.take_full_backup(node=node, plan=plan)
     run.barrier("re-create the replicas")
     if run.is_member(node):
-        members.rebuild_replicas(node=node, plan=plan)
+        members.rebuild_replicas(node=node, secrets=secrets, plan=plan)
         patroni.members.wait_healthy(node=node)
         databases.apply(node=node, secrets=secrets, drop=False, sets_logins=False)
         pgbouncer.grant_auth_query(node=node)

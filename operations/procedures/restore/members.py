@@ -4,14 +4,16 @@ Old data directories are renamed and never deleted. Each step skips what an inte
 done.
 """
 
+from io import StringIO
 from typing import Literal
 
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
 from pgha.facts.as_owner import AS_OWNER
-from pgha.model.cluster import Cluster, Node
+from pgha.model.cluster import CREATE_REPLICA, Cluster, Node
 from pgha.model.errors import ClusterError
+from pgha.model.secrets import Secrets
 from pgha.operations import Commands, operation, run
 from pgha.operations.etcd import auth
 from pgha.operations.patroni.members import stop_command
@@ -23,6 +25,7 @@ from pgha.operations.procedures.restore.plan import (
     runs_restored,
     work_dir,
 )
+from pgha.operations.util.screen import say
 from pgha.operations.util.wait import retry
 
 START = "systemctl enable --now patroni.service"
@@ -101,16 +104,42 @@ def swap_data(node: Node, plan: RestorePlan) -> Commands:
 
 
 @operation("Re-create the replicas")
-def rebuild_replicas(node: Node, plan: RestorePlan) -> Commands:
+def rebuild_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> Commands:
     """Move the replicas' old data aside, and start Patroni, which re-creates them.
 
-    In an undo, a replica starts with the data that it had before the restore.
+    In an undo, a replica gets back the data that it had before the restore.
     """
     is_active = progress_of(host.name, node)["patroni"] == "active"
     if is_restored_host(plan) or (is_active and runs_restored(node, plan, host.name)):
         host.noop("this member is already running")
         return
-    yield StringCommand(_swap_command(node.cluster, plan), "&&", START)
+    swap = _swap_command(node.cluster, plan)
+    if not plan.is_undo or plan.source == node.cluster.postgresql.data_dir:
+        yield StringCommand(swap, "&&", START)
+        return
+    if state.is_executing:
+        say("updating the old data from the new backup")
+    yield StringCommand(stop_command(node), "&&", swap)
+    yield _update_command(node, secrets, plan)
+    yield StringCommand(START)
+
+
+def _update_command(node: Node, secrets: Secrets, plan: RestorePlan) -> StringCommand:
+    """Return a command that restores the files in which a stopped replica and the backup differ.
+
+    Otherwise, the replica would accept its old passwords until it has replayed their change.
+    """
+    cluster, data = node.cluster, node.cluster.postgresql.data_dir
+    primary = (
+        f"host={cluster.host(plan.host).address} port={cluster.postgresql.port} user=replicator"
+        f" {cluster.server_verification}"
+    )
+    return StringCommand(
+        "cd / && IFS= read -r PGPASSWORD && export PGPASSWORD &&",
+        "runuser -u postgres -- rm -f", QuoteString(f"{data}/postmaster.pid"),  # left by a crash
+        f"&& runuser -u postgres -- {CREATE_REPLICA}", QuoteString(f"--datadir={data}"),
+        QuoteString(f"--connstring={primary}"), _stdin=StringIO(f"{secrets.replication}\n"),
+    )  # fmt: skip
 
 
 def _swap_command(cluster: Cluster, plan: RestorePlan) -> StringCommand:
