@@ -5,13 +5,14 @@ done.
 """
 
 from io import StringIO
+from shlex import quote
 from typing import Literal
 
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
 
 from pgha.facts.as_owner import AS_OWNER
-from pgha.model.cluster import CREATE_REPLICA, Cluster, Node
+from pgha.model.cluster import CREATE_REPLICA, WAL_DIRECTORY, Cluster, Node
 from pgha.model.errors import ClusterError
 from pgha.model.secrets import Secrets
 from pgha.operations import Commands, operation, run
@@ -127,18 +128,25 @@ def rebuild_replicas(node: Node, secrets: Secrets, plan: RestorePlan) -> Command
 def _update_command(node: Node, secrets: Secrets, plan: RestorePlan) -> StringCommand:
     """Return a command that restores the files in which a stopped replica and the backup differ.
 
-    Otherwise, the replica would accept its old passwords until it has replayed their change.
+    Otherwise, the replica would accept its old passwords until it has replayed their change. If the
+    backup cannot be read, the command empties the directory, and Patroni copies the primary.
     """
-    cluster, data = node.cluster, node.cluster.postgresql.data_dir
+    cluster, data = node.cluster, quote(node.cluster.postgresql.data_dir)
     primary = (
         f"host={cluster.host(plan.host).address} port={cluster.postgresql.port} user=replicator"
         f" {cluster.server_verification}"
     )
+    remove_wal = f"{WAL_DIRECTORY} remove {data} && " if cluster.postgresql.wal_dir else ""
+    script = (
+        f"rm -f {data}/postmaster.pid;"  # left by a crash
+        f" {CREATE_REPLICA} --datadir={data} --connstring={quote(primary)}"
+        f" || {{ {remove_wal}find {data} -mindepth 1 -delete; }}"
+    )
+    # The lock lets a repeated run wait for the command of a killed one.
     return StringCommand(
-        "cd / && IFS= read -r PGPASSWORD && export PGPASSWORD &&",
-        "runuser -u postgres -- rm -f", QuoteString(f"{data}/postmaster.pid"),  # left by a crash
-        f"&& runuser -u postgres -- {CREATE_REPLICA}", QuoteString(f"--datadir={data}"),
-        QuoteString(f"--connstring={primary}"), _stdin=StringIO(f"{secrets.replication}\n"),
+        "cd / && IFS= read -r PGPASSWORD && export PGPASSWORD && runuser -u postgres -- flock",
+        QuoteString(work_dir(cluster)), "sh -c", QuoteString(script),
+        _stdin=StringIO(f"{secrets.replication}\n"),
     )  # fmt: skip
 
 
