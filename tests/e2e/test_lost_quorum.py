@@ -115,11 +115,13 @@ def test_the_data_of_a_member_that_has_missed_a_switchover_is_not_used(
 ) -> None:
     old, new = miss_a_switchover(acknowledged, follows)
     chosen, timeline = right_primary()
-    assert (chosen, recorded_timeline(old) < timeline) == (new, True)
+    # Without the old member's Patroni, the primary steps down. Its replica then has the same WAL.
+    assert chosen in ({new} if follows else {*bed.NODES} - {old})
+    assert recorded_timeline(old) < timeline
     steps.RECONNECT(bed.TARGET, [old])
     create_etcd(chosen, bed.NODES)
     assert_repaired(acknowledged)
-    assert bed.primary() == new
+    assert bed.primary() == chosen
 
 
 def test_if_old_data_is_used_anyway_the_gate_lets_a_person_decide(acknowledged: list[int]) -> None:
