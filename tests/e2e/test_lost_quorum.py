@@ -116,7 +116,10 @@ def test_the_data_of_a_member_that_has_missed_a_switchover_is_not_used(
     old, new = miss_a_switchover(acknowledged, follows)
     chosen, timeline = right_primary()
     # Without the old member's Patroni, the primary steps down. Its replica then has the same WAL.
-    assert chosen in ({new} if follows else {*bed.NODES} - {old})
+    if chosen != new:
+        rows = [line.split() for line in pgha("positions").splitlines()]
+        own, other = (next(r[1:] for r in rows if r[:1] == [name]) for name in (chosen, new))
+        assert (follows, own) == (False, other)
     assert recorded_timeline(old) < timeline
     steps.RECONNECT(bed.TARGET, [old])
     create_etcd(chosen, bed.NODES)
