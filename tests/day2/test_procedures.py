@@ -328,6 +328,13 @@ def test_a_cluster_is_destroyed_without_a_failover_and_keeps_its_backups(script:
     )
 
 
+def test_backups_are_not_called_deleted_without_their_host(script: Script) -> None:
+    options = {"confirm": "pgha and its backups", "delete_backups": "yes"}
+    run = script("day2/destroy.py", {"down": ["pgbackrest"]}, **options)
+    assert (run.code, run.stdout) == (1, ""), "no operation has run"
+    assert "cannot delete the backups without" in run.stderr
+
+
 def test_an_adoption_prepares_everything_before_its_restart(script: Script) -> None:
     assert_steps(
         script("day2/adopt.py", {"adoption": {}}, confirm="pgha"),

@@ -6,7 +6,7 @@ from pyinfra.api import StringCommand
 from pgha.facts.lock import FILE as LOCK
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
-from pgha.model.tasks import command
+from pgha.model.tasks import command, option
 from pgha.model.text import listed
 from pgha.operations import Commands, operation, preflight, run
 from pgha.operations.pgbackrest import claim, last_backup, place, repositories
@@ -27,6 +27,12 @@ def check() -> Node:
     """Return this host, or refuse to touch one that does not belong to this cluster."""
     node = preflight.enter()
     _refuse_excluded(node.cluster)
+    if run.options().delete_backups and place.name(node.cluster) in _excluded(node.cluster):
+        raise ClusterError(
+            f"cannot delete the backups without {place.name(node.cluster)}",
+            f"Start that host. If it is lost, leave {option('delete_backups')} out, and delete the"
+            " backups in other repositories yourself.",
+        )
     if run.options().delete_backups and place.is_here(node):
         claim.refuse_other(node.cluster)
     if uninstall.is_installed(node):
