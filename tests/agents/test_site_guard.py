@@ -185,6 +185,10 @@ def test_the_lag_counts_from_the_last_position_that_has_arrived():
     ]
 
 
+def test_without_a_position_of_its_own_site_the_loss_is_unknown():
+    assert "The loss is unknown" in site_report.loss(FOLLOWER, Lag([(NOW, 30)]), NOW)[0]
+
+
 def test_wal_that_arrives_after_the_loss_is_not_lost():
     lag = lag_after((10, 10), (30, 10), (None, 30))
     assert "has all its writes" in site_report.loss(FOLLOWER, lag, NOW)[1]

@@ -85,8 +85,8 @@ def loss(own: Site, lag: Lag, now: float) -> list[str]:
     if not own.follows:
         return ["This site had the primary. If the other site has been promoted since then, the"
                 " writes that it has accepted are lost."]  # fmt: skip
-    if not lag.seen:
-        return ["The loss is unknown: this host has never reached the other site's primary."]
+    if not (lag.seen and lag.received):
+        return ["The loss is unknown: this host has not read the positions of both sites."]
     seen = f"{datetime.fromtimestamp(lag.seen, UTC):%F %T} UTC, {now - lag.seen:.0f} s ago"
     lost = (
         f"Its last {max(lag.seconds, 1):.0f} s of writes are lost ({size(lag.bytes)} of WAL)"
