@@ -1,7 +1,7 @@
 """Members during a restore: stop them, and start them again on the restored database.
 
-Old data directories are renamed and never deleted. Each step skips what an interrupted run has
-done.
+Old data directories are renamed and kept. Only an undo overwrites any: those of the replicas. Each
+step skips what an interrupted run has done.
 """
 
 from io import StringIO
@@ -129,7 +129,8 @@ def _update_command(node: Node, secrets: Secrets, plan: RestorePlan) -> StringCo
     """Return a command that restores the files in which a stopped replica and the backup differ.
 
     Otherwise, the replica would accept its old passwords until it has replayed their change. If the
-    backup cannot be read, the command empties the directory, and Patroni copies the primary.
+    backup cannot be read but the primary answers, it empties the directory, and Patroni copies the
+    primary.
     """
     cluster, data = node.cluster, quote(node.cluster.postgresql.data_dir)
     primary = (
@@ -137,10 +138,11 @@ def _update_command(node: Node, secrets: Secrets, plan: RestorePlan) -> StringCo
         f" {cluster.server_verification}"
     )
     remove_wal = f"{WAL_DIRECTORY} remove {data} && " if cluster.postgresql.wal_dir else ""
+    reach = f"{node.platform.psql} -Xqwd {quote(f'{primary} replication=true')} -c IDENTIFY_SYSTEM"
     script = (
         f"rm -f {data}/postmaster.pid;"  # left by a crash
         f" {CREATE_REPLICA} --datadir={data} --connstring={quote(primary)}"
-        f" || {{ {remove_wal}find {data} -mindepth 1 -delete; }}"
+        f" || {{ {reach} && {remove_wal}find {data} -mindepth 1 -delete; }}"
     )
     # The lock lets a repeated run wait for the command of a killed one.
     return StringCommand(
