@@ -138,7 +138,7 @@ def _update_command(node: Node, secrets: Secrets, plan: RestorePlan) -> StringCo
         f" {cluster.server_verification}"
     )
     remove_wal = f"{WAL_DIRECTORY} remove {data} && " if cluster.postgresql.wal_dir else ""
-    reach = f"{node.platform.psql} -Xqwd {quote(f'{primary} replication=true')} -c IDENTIFY_SYSTEM"
+    reach = f"{node.platform.postgresql_bin}/pg_isready -qd {quote(primary)}"
     script = (
         f"rm -f {data}/postmaster.pid;"  # left by a crash
         f" {CREATE_REPLICA} --datadir={data} --connstring={quote(primary)}"
