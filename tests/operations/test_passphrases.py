@@ -12,7 +12,7 @@ from pgha.model.procedures.restore.pitr import Archive, Backup
 from pgha.model.procedures.restore.targets import parse_target
 from pgha.model.secrets import overlays
 from pgha.operations import run, secrets
-from pgha.operations.procedures.restore import passphrases, source
+from pgha.operations.procedures.restore import passphrases, source, tables
 from tests.support.clusters import SECRETS, cluster_with
 
 FIRST, SECOND, THIRD = OVERLAYS = tuple(overlays.path("main", number) for number in (1, 2, 3))
@@ -84,6 +84,23 @@ def test_later_wal_is_read_in_its_own_folder_of_a_view(folders, monkeypatch):
     assert fetch.with_later_passphrases(words) == [
         ["pgbackrest", f"--config-include-path={THIRD}", "--repo1-path=/view/passphrase-3"]
     ]
+
+
+@pytest.mark.parametrize(("systems", "reads_later"), [(["7"], True), (["7", "8"], False)])
+def test_a_copy_from_before_an_upgrade_reads_no_later_passphrase(
+    folders, monkeypatch, systems, reads_later
+):
+    """Those folders do not know its database, so pgBackRest would fail for each missing file."""
+    target = parse_target("1970-01-03 12:00+00")
+    former = passphrases.for_target(SOURCE, target)
+    backups, archive = source.read_repository(former, target)
+    monkeypatch.setattr(run, "cluster", cluster_with)
+    monkeypatch.setattr(
+        tables, "read_repository", lambda *_: (backups | {"systems": systems}, archive)
+    )
+    variables = dict(each.split("=", 1) for each in tables.recovery_to(SOURCE, target).variables)
+    assert variables["PGBACKREST_CONFIG_INCLUDE_PATH"] == FIRST
+    assert bool(variables["PGHA_LATER"]) == reads_later
 
 
 def test_a_stanza_is_not_repaired_from_a_time_before_its_rotation(folders, monkeypatch):

@@ -1,7 +1,7 @@
 """Restore tables to a point in time from a temporary copy."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from pyinfra import host, state
 from pyinfra.api import QuoteString, StringCommand
@@ -90,6 +90,9 @@ def recovery_to(source: BackupSource, target: Target) -> Recovery:
     backups, archive = read_repository(source, target)
     path, notes = choose_path(source, target, backups, archive)
     number, version = backups["database"], backups["version"]
+    if number < len(backups["systems"]):
+        # Later passphrases do not know this database, so pgBackRest would fail to search them.
+        source = replace(source, later=())
     # The repository of a former passphrase has not recorded the upgrades since then.
     is_upgraded = source.is_former and version != run.cluster().postgresql.version
     # A named timeline needs its history file, which a young repository may lack.
