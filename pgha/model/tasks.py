@@ -104,7 +104,7 @@ def _query(name: str, script: str = "", options: str = "", **more: object) -> Ta
 
 
 DEPLOYS = "phases replaced_hosts new_repository restarts new_data drop bootstrap rotate ca renew"
-TABLES = "target repository as_of timeline tables database load"
+TABLES = "target repository as_of timeline tables database load anyway"
 USUAL = REMOVAL | IMPORT
 # The members may be in any role, so these prevent no work on a single one.
 ROLES_ARE_FREE = USUAL | RESTORE | WAY_BACK | ADOPTION

@@ -54,3 +54,8 @@ def test_only_a_fixed_time_can_be_confirmed_in_advance(command, _, words) -> Non
     for text in ("1min", "14:30Z"):
         with pytest.raises(ClusterError, match="cannot use --confirm"):
             given(command, *words, text, "--confirm=shop")
+
+
+@pytest.mark.parametrize("words", [[], ["public.notes", "--load"]])
+def test_a_dump_can_accept_the_end_of_an_earlier_state(words) -> None:
+    assert given(restoring.restore_table, *words, "--at=latest", "--anyway")["anyway"] == "yes"

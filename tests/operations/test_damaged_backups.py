@@ -13,6 +13,8 @@ from pgha.model.procedures.restore.pitr import Archive, Backup, skip_tablespaces
 from pgha.model.procedures.restore.targets import parse_target
 from pgha.model.settings.bucket_requests import Response
 from pgha.model.settings.stores import S3Store
+from pgha.model.tasks import TASKS
+from pgha.operations import run
 from pgha.operations.pgbackrest import inspection, protection
 from pgha.operations.procedures.restore.source import BackupSource, choose_path, read_tablespaces
 from tests.support import harness
@@ -28,6 +30,7 @@ BACKUPS: Any = {
 }
 ARCHIVE = Archive(frozenset(segment_name(1, number) for number in (1, 2, 3)), {})
 EMPTY, LATE = "bundle/1 is empty", {"repository": "the inspection has not ended"}
+UNKNOWN = "cannot tell whether later WAL was deleted"
 
 
 @pytest.fixture(autouse=True)
@@ -124,7 +127,10 @@ def test_present_damage_says_nothing_about_other_files(source) -> None:
 
 
 def test_latest_says_where_the_wal_of_a_bucket_ended_at_an_earlier_time() -> None:
-    assert f"ends at {times.local(250)}" in chosen("latest", {}, as_of="then")[1]
+    with pytest.raises(ClusterError, match=UNKNOWN) as refusal:
+        chosen("latest", {}, as_of="then")
+    assert f"ends at {times.local(250)}" in refusal.value.problem
+    assert chosen("0/3000000", {}, as_of="then") == (NEW, "")
     assert chosen("latest", {}, as_of="then", view="/view") == (NEW, "")
 
 
@@ -159,17 +165,24 @@ def test_latest_is_refused_if_the_last_wal_was_deleted_by_then(monkeypatch, key)
 @pytest.mark.parametrize("deleted", [{}, {NEXT: 281}, {"00000002.history": 240}])
 def test_other_deletions_do_not_concern_latest(monkeypatch, deleted) -> None:
     assert as_of_with(monkeypatch, deleted) == ""
-    assert "if the cluster wrote until later" in as_of_with(monkeypatch, deleted, status=403)
+    with pytest.raises(ClusterError, match=UNKNOWN):
+        as_of_with(monkeypatch, deleted, status=403)
 
 
-def test_latest_needs_no_secrets(monkeypatch) -> None:
+@pytest.mark.parametrize("task", ["restore", "clone", "restore-table", "restore-table --load"])
+def test_latest_needs_no_secrets_with_anyway(monkeypatch, task) -> None:
     def refuse() -> None:
         raise DeployError("secrets_command has failed")
 
     monkeypatch.setattr(f"{choose_path.__module__}.load_secrets", refuse)
     store = S3Store(type="s3", bucket="b", endpoint="s3.test", region="r", path="/pgha")
-    notes = chosen("latest", {}, as_of=times.local(280), store=store, keys_name="main")[1]
-    assert "if the cluster wrote until later" in notes
+    bucket = {"as_of": times.local(280), "store": store, "keys_name": "main"}
+    monkeypatch.setattr(run, "task", lambda: TASKS[task])
+    with pytest.raises(ClusterError, match=UNKNOWN) as refusal:
+        chosen("latest", {}, **bucket)
+    assert "anyway" in refusal.value.hint
+    monkeypatch.setattr(run, "options", lambda: SimpleNamespace(anyway="yes"))
+    assert chosen("latest", {}, **bucket) == (NEW, "")
 
 
 def test_the_search_for_a_restore_point_names_the_backup_that_a_gap_limits_it_to(monkeypatch):

@@ -41,7 +41,7 @@ from pgha.model.settings.repositories import MAIN
 from pgha.model.settings.stores import Bucket, S3Store, Store
 from pgha.model.systems.versions import Feature
 from pgha.model.tasks import option
-from pgha.operations import postgresql, run, ssh_trust
+from pgha.operations import guards, postgresql, run, ssh_trust
 from pgha.operations.pgbackrest import claim, inspection, place, protection, repositories
 from pgha.operations.pgbackrest.clones import SOURCE, SOURCE_CONFIG, USER, reading_host
 from pgha.operations.secrets import load_secrets
@@ -301,7 +301,8 @@ def choose_path(
     """
     every, now = backups["backups"], backups["now"]
     path = find_path(target, every, archive, now)
-    notes = _end_of_bucket(source, target, archive, now)
+    _refuse_deleted_end(source, target, archive, now)
+    notes = []
     if target.kind == "name" and any(b.stop_time < path.backups[-1].stop_time for b in every):
         notes.append(
             f"the search for this point begins with backup {path.backups[-1].label}, since later"
@@ -330,23 +331,25 @@ def choose_path(
     return path, notes
 
 
-def _end_of_bucket(source: BackupSource, target: Target, archive: Archive, now: float) -> list[str]:
-    """Refuse `latest` if its last WAL was deleted, or return a note if that cannot be known.
+def _refuse_deleted_end(source: BackupSource, target: Target, archive: Archive, now: float) -> None:
+    """Refuse `latest` if its last WAL was deleted, or if that cannot be known.
 
     Unlike a view, pgBackRest's reading of a bucket hides what was deleted by that time. Recovery
     itself fails if it ends before any other target.
     """
     if target.kind != "latest" or not source.as_of or source.view:
-        return []
+        return
     last = max(segments_of(archive, timeline_history(archive, archive.timeline)), default="")
     at = source.read(ArchiveTime, archive=archive.path, segment=last) if last else None
     end = f"at {times.local(at)}" if at else f"with segment {last or 'none'}"
     problem = f"the WAL that the bucket had as of {source.as_of} ends {end}"
     if (deleted := _deleted_wal(source, archive, last, now)) is None:
-        return [
-            f"{problem}; if the cluster wrote until later, that WAL was deleted by then, and an"
-            f" earlier {option('as_of')} has it"
-        ]
+        guards.refuse(
+            f"cannot tell whether later WAL was deleted: {problem}",
+            f"If the cluster wrote until later, use an earlier {option('as_of')}. Or name a time"
+            " as the target: the restore fails unless it reaches that time.",
+        )
+        return
     # What was deleted before the last segment arrived, such as a stray timeline, did not follow it.
     # pgBackRest compares whole seconds.
     until = times.parse(source.as_of).at
@@ -357,7 +360,6 @@ def _end_of_bucket(source: BackupSource, target: Target, archive: Archive, now: 
             f"Use {option('as_of', times.local(when - 1))}, just before the deletion. To do"
             " without that WAL, name a time or an LSN as the target.",
         )
-    return []
 
 
 def _deleted_wal(

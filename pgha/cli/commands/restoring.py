@@ -204,6 +204,7 @@ def restore_table(
         data = {
             "target": target, "tables": ",".join(tables) or None, "database": database,
             "load": load, "repository": repository, "as_of": as_of, "timeline": timeline,
+            "anyway": anyway,
         }  # fmt: skip
         run("restore-table", data)
 

@@ -181,7 +181,7 @@ def test_deleted_backups_are_restored_from_their_versions(store: Store) -> None:
     store.request("/pgha/archive/shop/archive.info", "-X PUT -d ransom")
     SHOP.query("DROP TABLE notes")
     SHOP.refused("pgha restore latest --confirm shop")
-    # Without this note, the bucket has answered that no WAL was deleted.
+    # The bucket answers that no WAL was deleted, so this needs no --anyway.
     preview = SHOP.run(f"pgha restore latest --preview --as-of {moment}")
     assert "the bucket had" not in " ".join(preview.split())
     assert "is done" in SHOP.run(f"pgha restore-table public.notes --at latest --as-of {moment}")
