@@ -28,7 +28,8 @@ def save_settings(node: Node, secrets: Secrets) -> None:
     """Record the settings, unless this run applied only the settings of some phases."""
     if run.options().phases is None:
         new = record.declared(node.cluster, node.host, secrets)
-        save(new=new)
+        settings = {**new.settings, record.PASSWORDS: secrets.passwords_fingerprint}
+        save(new=replace(new, settings=settings))
 
 
 @operation(NAME)

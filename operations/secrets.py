@@ -11,7 +11,7 @@ from pyinfra.api import FunctionCommand
 from pgha.model import secrets as secret_values
 from pgha.model import sites
 from pgha.model.cluster import Node
-from pgha.model.deploy.record import Record
+from pgha.model.deploy.record import PASSWORDS, Record
 from pgha.model.errors import ClusterError
 from pgha.model.postgres import logins
 from pgha.model.secrets import Secrets, ca_rotation, git, store
@@ -135,6 +135,23 @@ def _refuse_changes(current: Secrets, wanted: Secrets) -> None:
         raise ClusterError(
             "cannot add the next CA: the secrets come from secrets_command",
             f"Add it where that command reads them. {ca_rotation.ROTATION_HINT}",
+        )
+
+
+def refuse_empty_rotation() -> None:
+    """Raise ClusterError if a command prints the passwords that a rotation should replace.
+
+    Call it when all records are read. A run writes them last, so a killed one can be repeated.
+    """
+    source = secrets_source()
+    if source.is_writable or run.options().rotate is None:
+        return
+    deployed = {each.settings.get(PASSWORDS) for each in record.applied.values()} - {None}
+    if deployed == {load_secrets().passwords_fingerprint}:
+        raise ClusterError(
+            f"cannot rotate passwords: {source.name} has those that the hosts already use",
+            "Change them where secrets_command reads them, and run this again. With"
+            " secrets_store_command, pgha changes them itself.",
         )
 
 

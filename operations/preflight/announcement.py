@@ -34,7 +34,7 @@ from pgha.operations.preflight import backup, history
 from pgha.operations.preflight.entrance import survey
 from pgha.operations.preflight.releases import platform_of
 from pgha.operations.record import applied
-from pgha.operations.secrets import load_secrets, secrets_to_deploy
+from pgha.operations.secrets import load_secrets, refuse_empty_rotation, secrets_to_deploy
 from pgha.operations.system import adds_watchdog
 from pgha.operations.util.errors import report_errors
 from pgha.operations.util.reading import read, read_if_up
@@ -69,6 +69,7 @@ def announce(node: Node) -> None:
     hosts = {member.name for member in node.cluster.hosts}.intersection(run.active_hosts())
     if applied.keys() < hosts or node.name != [*applied][-1]:
         return
+    refuse_empty_rotation()
     own_steps.compare(node)
     later = run.options().restarts == "later"
     records = {m.name: applied[m.name] for m in node.cluster.hosts if m.name in applied}

@@ -5,7 +5,7 @@ A rotation may be interrupted anywhere: no host is ever locked out, and the next
 
 import re
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pytest
@@ -113,6 +113,18 @@ def test_deploys_what_the_secrets_command_prints(
     assert "cannot rotate single passwords: they come from secrets_command" in refused(
         rotate("--data", "secrets=app", secrets=secrets_file)
     )
+
+
+def test_refuses_until_the_secrets_command_prints_another_password(
+    secrets_file: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PGHA_SECRETS_COMMAND", f"cat {secrets_file}")
+    run = rotate(secrets=secrets_file, situation="deployed_passwords")
+    assert "the output of cat has those that the hosts already use" in refused(run)
+    # The records are the same after a killed run, and the generation need not change.
+    secrets_file.write_text(secrets_text(replace(SECRETS, roles={"app": "anotherAppPass11"})))
+    run = rotate(secrets=secrets_file, situation="deployed_passwords")
+    assert run.code == 0, run.stderr
 
 
 HOSTS = ("node1", "node2", "node3")

@@ -15,6 +15,7 @@ from dataclasses import replace as _replace
 from pyinfra.api import Host as _Host
 
 from pgha.facts.together import Together as _Together
+from pgha.model.deploy.record import PASSWORDS as _PASSWORDS
 from pgha.model.hosts import GROUPS as _GROUPS
 from pgha.model.metrics import PORTS as _PORTS
 from pgha.model.postgres.patroni_config import dynamic_configuration
@@ -24,6 +25,7 @@ from tests.support.clusters import ADDRESSES as _ADDRESSES
 from tests.support.clusters import BUCKET as _BUCKET
 from tests.support.clusters import FIVE_HOSTS as _FIVE_HOSTS
 from tests.support.clusters import REQUEST as _REQUEST
+from tests.support.clusters import SECRETS as _SECRETS
 from tests.support.clusters import SECRETS_ID as _SECRETS_ID
 from tests.support.clusters import cluster_with as _cluster_with
 
@@ -96,6 +98,9 @@ def _record(**values):
     """Return the record of a host that differs in some values."""
     known = {"settings": {"postgresql_port": 5432}, "secrets": 1, "version": "0.1.0"}
     return f"record {_json.dumps(known | values)}\nend"
+
+
+_deployed_passwords = _record(settings={_PASSWORDS: _SECRETS.passwords_fingerprint})
 
 
 def _progress(free=9000, immovable="", plan="", system=7, mark="", directories=()):
@@ -206,6 +211,7 @@ _SITUATIONS = {
         "applied.json ; awk",
         _record(name="@fake/haproxy", secrets=2),
     ),
+    "deployed_passwords": ("every host", "applied.json ; awk", _deployed_passwords),
     "newer_version": (
         "haproxy",
         "applied.json ; awk",

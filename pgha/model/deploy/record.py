@@ -24,6 +24,8 @@ from pgha.model.tasks import command
 from pgha.model.tls import DIRECTORY
 
 FILE = f"{DIRECTORY}/applied.json"
+# A key among the recorded settings, since earlier releases cannot read a record with another field.
+PASSWORDS = "passwords_fingerprint"
 MOVE_HINT = 'see "Change a name, a port or a directory" in docs/maintenance.md'
 VERSION_HINT = (
     "Set postgresql_version = {}. Only"

@@ -122,6 +122,12 @@ class Secrets:
         """Return a text that changes with the replication password."""
         return _fingerprint(self.replication)
 
+    @property
+    def passwords_fingerprint(self) -> str:
+        """Return a text that changes with any password."""
+        own = [vars(self)[name] for name in PASSWORDS]
+        return _fingerprint(" ".join([*own, *sorted(self.roles.values())]))
+
     def with_ca(self, ca: CertificateAuthority) -> "Secrets":
         if ca == self.ca:
             return self
