@@ -10,7 +10,7 @@ from pathlib import Path
 from pgha.model.errors import ClusterError
 from pgha.model.procedures.restore.targets import Target
 from pgha.model.text import some
-from pgha.operations import sessions
+from pgha.operations import guards, sessions
 from pgha.operations.procedures.restore.source import BackupSource, archive_now
 from pgha.operations.procedures.restore.tables import suffix
 from pgha.operations.sessions.copies.copy import Database, on_primary, restored
@@ -53,7 +53,14 @@ def restore(source: BackupSource, request: Request) -> None:
     # A target from `pgha accidents` is already archived, so no WAL switch is needed.
     if request.target.kind != "before":
         for note in archive_now(node, source):
-            tell(f"Warning: {note}.")
+            # Recovery fails before any other target that it cannot reach.
+            if request.puts_back and request.target.kind == "latest":
+                guards.refuse(
+                    f"cannot put back the latest state: {note}",
+                    "Run this again when archiving works, or give --at a time.",
+                )
+            else:
+                tell(f"Warning: {note}.")
     try:
         _restore(source, live, request)
     except SessionError as error:
