@@ -189,6 +189,20 @@ def test_a_short_period_needs_only_the_last_checkpoint(
     assert result["total"] <= 5 or clock_error > 0
 
 
+@pytest.mark.parametrize("is_analyzed", [False, True])
+def test_a_table_may_have_shrunk_since_its_estimate(server: Server, is_analyzed: bool) -> None:
+    """Autovacuum does not count again after so few changes."""
+    server.start()
+    server.sql(TABLE.format("shrunk") + TABLE.format("whole") + "ANALYZE")
+    server.sql("DELETE FROM shrunk WHERE id <= 45;" + PAST + PAST)
+    since = server.now()
+    names = ("whole", "shrunk")
+    steps = [(f"DELETE FROM {name} WHERE id > 94", f"DELETE public.{name} 6") for name in names]
+    expected = plant(steps, server.sql)
+    server.sql("ANALYZE" * is_analyzed)
+    assert server.search(since)[0] == (expected[:1] if is_analyzed else expected)
+
+
 def test_a_drop_between_two_rewrites_of_pg_class(server: Server) -> None:
     server.start("-c autovacuum=off")
     server.sql(TABLE.format("items") + "ANALYZE; VACUUM FULL pg_class;" + PAST + PAST)

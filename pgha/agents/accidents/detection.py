@@ -10,6 +10,8 @@ from .catalog import DATABASES, FIRST_USER_OID, PARENTS, SCHEMAS, TABLES, Change
 from .records import DELETE, INSERT, UPDATE, End, File
 
 MIN_ROWS, MIN_SHARE = 5, 0.1
+# By default, autovacuum counts the rows of a table again only after this many changes.
+ANALYZE_ROWS, ANALYZE_SHARE = 50, 0.1
 # The size of a table may be known only at the end. Until then, its largest changes are kept.
 KEPT_PER_TABLE = 500
 MOVE = -1  # an UPDATE that moves a row to another partition
@@ -72,9 +74,13 @@ class Transaction:
 
 @dataclass(slots=True)
 class Size:
-    """The rows of a table at the start of the search, if known, and the growth since then."""
+    """The rows of a table at the start of the search, if known, and the growth since then.
+
+    + doubt: the rows that it may have lost between an older estimate and the start
+    """
 
     start: float | None = None
+    doubt: float = 0
     growth: int = 0
     is_exact: bool = False
 
@@ -128,7 +134,7 @@ class Detector:
             return Size(0, is_exact=True) if key.catalog == TABLES else Size()
         size = self._sizes[key.database, row.file]
         if size.start is None and row.rows > 0:
-            size.start = row.rows
+            size.start, size.doubt = row.rows, ANALYZE_ROWS + ANALYZE_SHARE * row.rows
         return size
 
     def estimate(self, change: Change) -> None:
@@ -137,7 +143,7 @@ class Detector:
             self._history.notice(change.key, change.new)
             size = self._size_of(change.key, change.new)
             if change.new.rows >= 0 and not size.is_exact:
-                size.start = change.new.rows - size.growth
+                size.start, size.doubt = change.new.rows - size.growth, 0
 
     def count(self, rows: Counter[tuple[int, int, int]]) -> None:
         for (action, database, file), number in rows.items():
@@ -209,7 +215,7 @@ class Detector:
                     size.is_exact &= new.kind == old.kind
             if new and new.kind == "pr" and (key in truncated or not (old or key in moved)):
                 size = self._size_of(key, new)
-                size.start, size.is_exact = 0, True
+                size.start, size.doubt, size.is_exact = 0, 0, True
 
     # --- at the end of the WAL ----------------------------------------------------------------
 
@@ -315,4 +321,5 @@ def _is_accident(losses: Sequence[Loss]) -> bool:
         return bool(total) or not all(loss.size.is_exact for loss in losses)
     if action == "UPDATE" and 0 < total < MIN_ROWS:  # a counter that is updated many times
         return False
-    return action in DROPS.values() or rows >= max(MIN_ROWS, MIN_SHARE * total)
+    doubt = sum({loss.subject: loss.size.doubt for loss in losses}.values())
+    return action in DROPS.values() or rows >= max(MIN_ROWS, MIN_SHARE * (total - doubt))
