@@ -325,6 +325,29 @@ def test_the_first_wal_after_a_major_upgrade_expires_without_an_alarm(host):
     assert (host.seal(), host.vanished()) == ([], [host.now])
 
 
+def test_the_archive_from_before_a_major_upgrade_expires_without_an_alarm(host):
+    host.write(f"archive/shop/19-2/0000000100000000/{1:08X}{1:016X}-sum", "")
+    host.write(f"{BACKUPS}/20231114-010000F/backup.manifest", "")
+    host.seal()
+    host.now += 15 * DAY
+    host.intrude(f"rm -rf {WAL}")
+    assert (host.seal(), host.vanished()) == ([], [])
+
+
+def test_the_history_of_an_old_backup_expires_but_no_later_one(host):
+    host.now += 15 * DAY
+    host.write(f"{WAL}/00000003.history", "history")
+    host.write(f"{WAL}/0000000300000009/{3:08X}{9:08X}{1:08X}-sum", "")
+    host.seal()
+    before = host.now
+    host.now += HOUR
+    host.intrude(f"rm -f {WAL}/00000002.history")
+    assert (host.seal(), host.vanished()) == ([], [])
+    assert f"{WAL}/00000002.history" in host.as_of(before)
+    host.intrude(f"rm -f {WAL}/00000003.history")
+    assert (host.seal(), host.vanished()) == ([], [host.now])
+
+
 def test_the_files_of_a_former_passphrase_leave_without_an_alarm(host):
     label = time.strftime("%Y%m%d-%H%M%SF", time.gmtime(host.now))
     host.write(f"passphrase-2/{BACKUPS}/{label}/backup.manifest", "")

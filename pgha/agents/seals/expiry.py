@@ -54,7 +54,7 @@ class Expiry:
         if not (is_history or INFO.fullmatch(seal.name)):
             return Fate.REPLACED if OTHER_WAL.match(seal.name) else Fate.VANISHED
         # However old these are, the newest backup needs them. So they are never released at once.
-        if has_successor or (is_history and seal.name[:8] < self._last_segment(seal.parent)[:8]):
+        if has_successor or (is_history and self._is_expired_history(seal)):
             return Fate.REPLACED
         # They also leave with the backups of a former passphrase.
         own = [end for full, end in self._fulls.items() if _tree(full) == tree]
@@ -77,6 +77,16 @@ class Expiry:
         # was archived late. It is kept, since its name could be forged, but raises no alarm.
         is_expected = seal.name <= self._last_segment(seal.parents[1])
         return Fate.REPLACED if is_expected else Fate.VANISHED
+
+    def _is_expired_history(self, seal: Path) -> bool:
+        """Return whether pgBackRest may have expired this history.
+
+        A restore needs none for its backup's own timeline. So that one leaves with the archive of
+        an earlier major version, and from pgBackRest 2.61 on as soon as a backup is old enough.
+        """
+        timeline, last = seal.name[:8], self._last_segment(seal.parent)[:8]
+        has_old_backup = any(end <= self._oldest + MARGIN_SECONDS for end in self._fulls.values())
+        return timeline < last or (timeline == last and has_old_backup)
 
     def _find_last_segment(self, archive: Path) -> str:
         """Return the last segment from before the end of a backup that lets WAL expire.
