@@ -22,11 +22,12 @@ from pgha.model.settings.bucket_requests import Request, Response
 from pgha.model.settings.repositories import S3, AnyRepository, Azure, Gcs, Repository
 from pgha.model.settings.stores import AnyBucket, AzureStore, Bucket, S3Store
 from pgha.model.tls import utc_now
-from pgha.operations import operation, run
+from pgha.operations import guards, operation, run
 from pgha.operations.pgbackrest import repositories
 from pgha.operations.util import failures
 from pgha.operations.util.reading import read
 from pgha.operations.util.run_state import per_run
+from pgha.operations.util.screen import say
 
 SECONDS = 5  # for a request. The first one without an answer ends the test of its bucket.
 
@@ -101,16 +102,31 @@ def sender(
 
 
 def refuse_new(node: Node, secrets: Secrets, applied: Record) -> None:
-    """Raise ClusterError for an unprotected bucket that this run would begin to use.
+    """Raise ClusterError for a new bucket that is unprotected, or that cannot be tested.
 
     + applied: the record of any host of the cluster; it is empty for a new cluster
     """
-    cluster = node.cluster
-    for bucket in buckets(cluster):
+    accepted = node.cluster.pgbackrest.unprotected
+    for bucket in buckets(node.cluster):
         if bucket.url in _urls_in(applied):
             continue
-        if flaw := examine(node, bucket, secrets, writes=not run.is_preview()).flaw:
-            raise bucket_protection.refusal(bucket, flaw, cluster.pgbackrest.unprotected)
+        protection = examine(node, bucket, secrets, writes=not run.is_preview())
+        if protection.flaw:
+            raise bucket_protection.refusal(bucket, protection.flaw, accepted)
+        if protection.doubt in ("", bucket_protection.NO_ANSWER):  # try_keys repeats the test
+            continue
+        if run.is_preview():  # its test is incomplete, and `pgha plan` has no --anyway
+            say(f"WARNING: {_untested(bucket, protection.doubt)}")
+        else:
+            guards.refuse(
+                _untested(bucket, protection.doubt),
+                f"Check yourself that its keys cannot destroy backups. {bucket_protection.MANUAL}"
+                f" To end all tests of it, set {bucket_protection.accepting(bucket, accepted)}.",
+            )
+
+
+def _untested(bucket: BucketRepository, doubt: str) -> str:
+    return f"could not test whether {bucket.url} is protected: {doubt}"
 
 
 def begin_deploy(node: Node, secrets: Secrets, applied: Record) -> None:
@@ -133,7 +149,7 @@ def try_keys(node: Node, secrets: Secrets, is_repair: bool) -> None:
     for bucket in buckets(node.cluster) if state.is_executing else ():
         protection = examine(node, bucket, secrets, writes=True)
         if protection.doubt:
-            problem = f"could not test whether {bucket.url} is protected: {protection.doubt}"
+            problem = _untested(bucket, protection.doubt)
             run.report(f"\nWARNING: {ClusterError(problem, bucket_protection.MANUAL)}")
         if not protection.flaw:
             continue

@@ -20,12 +20,13 @@ from pgha.model.settings.bucket_requests import Request, Response
 from pgha.model.settings.options import Options
 from pgha.model.settings.repositories import S3, Azure
 from pgha.model.tasks import TASKS
-from pgha.operations import run
+from pgha.operations import guards, run
 from pgha.operations.checks import protection
 from pgha.operations.pgbackrest import protection as deploys
 from tests.support import harness
 from tests.support.cases import FOLDER
 from tests.support.clusters import (
+    BUCKET,
     ELSEWHERE,
     FIVE_HOSTS,
     OFFSITE,
@@ -227,6 +228,63 @@ def test_only_a_new_bucket_stops_a_deploy(monkeypatch, situation, is_refused):
     applied = situation.get("applied", Record(settings=before, version="1"))
     with pytest.raises(ClusterError, match="a flaw") if is_refused else nullcontext():
         deploys.begin_deploy(node, SECRETS, applied)
+
+
+AZURE = {"type": "azure", "account": "a", "container": "c", "path": "/p", "key_type": "sas"}
+GCS = {"type": "gcs", "bucket": "backups", "path": "/p"}
+
+
+def begin_deploy(
+    monkeypatch, store: dict[str, Any], response: str, is_new: bool = True, **options: Any
+) -> None:
+    """Begin a deploy with a bucket that gives one response to all requests."""
+    node: Any = SimpleNamespace(
+        cluster=cluster_with(pgbackrest_bucket=store), name="a", clock_ahead=0
+    )
+    secrets: Any = SimpleNamespace(key=lambda *_: "si=backups&sr=c")
+    monkeypatch.setattr(run, "task", lambda: TASKS["deploy"])
+    monkeypatch.setattr(run, "options", lambda: Options(**options))
+    monkeypatch.setattr(run, "first_of", lambda _: True)
+    monkeypatch.setattr(deploys, "_testers", set)
+    monkeypatch.setattr(deploys, "sender", lambda *_: lambda *_: Response(response))
+    applied = Record() if is_new else Record(settings=recorded(node.cluster), version="1")
+    deploys.begin_deploy(node, secrets, applied)
+
+
+@pytest.mark.parametrize(
+    ("store", "response", "doubt"),
+    [
+        (GCS, "", "Google"),
+        (BUCKET | {"key_type": "auto"}, "", "role of an instance"),
+        (AZURE, "HTTP/1.1 201\nx-ms-version-id: 1", "stored policy"),
+        (BUCKET, "HTTP/1.1 403\n\n<Code>AccessDenied</Code>", "could not write"),
+    ],
+)
+def test_a_new_bucket_that_cannot_be_tested_needs_consent(monkeypatch, store, response, doubt):
+    warnings: list[str] = []
+    monkeypatch.setattr(run, "is_preview", lambda: False)
+    monkeypatch.setattr(guards, "tell", warnings.append)
+    with pytest.raises(ClusterError, match=doubt) as refusal:
+        begin_deploy(monkeypatch, store, response)
+    assert re.search(r'pgbackrest_unprotected = \["main"\].*anyway', refusal.value.hint)
+    begin_deploy(monkeypatch, store, response, is_new=False)
+    begin_deploy(monkeypatch, store, response, bootstrap="empty")
+    assert not warnings
+    begin_deploy(monkeypatch, store, response, anyway="yes")
+    assert doubt in warnings[0]
+
+
+def test_a_timeout_of_a_new_bucket_is_not_refused(monkeypatch):
+    monkeypatch.setattr(run, "is_preview", lambda: False)
+    begin_deploy(monkeypatch, BUCKET, "no answer in 5 s")
+
+
+def test_a_plan_only_warns_about_a_new_bucket_that_cannot_be_tested(monkeypatch):
+    warnings: list[str] = []
+    monkeypatch.setattr(run, "is_preview", lambda: True)
+    monkeypatch.setattr(deploys, "say", warnings.append)
+    begin_deploy(monkeypatch, GCS, "")
+    assert "cannot test Google" in warnings[0]
 
 
 def test_backups_before_the_last_old_full_one_may_be_gone() -> None:

@@ -21,6 +21,7 @@ BucketRepository = S3 | Azure | Gcs
 PROBE, ABSENT = "pgha-probe", "pgha-absent"
 NO_VERSIONS = "the bucket keeps no versions"
 DELETES = "the keys can delete versions"
+NO_ANSWER = "the bucket does not answer"
 # With each of these settings, an intruder can destroy versions later.
 SETTINGS = {"versioning": "versioning", "lifecycle": "lifecycle rules", "policy": "policy"}
 MANUAL = 'See "Limit the keys" in docs/bucket.md.'
@@ -72,7 +73,7 @@ def examine(bucket: S3 | Azure, keys: Mapping[str, str], send: Send, writes: boo
     except _Doubt as doubt:
         return Protection(doubt=str(doubt))
     except _Silence:
-        return Protection(doubt="the bucket does not answer")
+        return Protection(doubt=NO_ANSWER)
 
 
 Ask = Callable[[Request], Response]
@@ -220,6 +221,11 @@ def policy(bucket: S3) -> dict[str, object]:
     return {"Version": "2012-10-17", "Statement": statements}
 
 
+def accepting(bucket: BucketRepository, accepted: tuple[str, ...]) -> str:
+    """Return the setting that accepts the risk for one more bucket."""
+    return f"pgbackrest_unprotected = {json.dumps([*accepted, bucket.name])}"
+
+
 def refusal(bucket: BucketRepository, flaw: str, accepted: tuple[str, ...]) -> ClusterError:
     """Return the error for a flaw; `accepted` is the present value of pgbackrest_unprotected."""
     if isinstance(bucket, S3):
@@ -231,9 +237,8 @@ def refusal(bucket: BucketRepository, flaw: str, accepted: tuple[str, ...]) -> C
     else:
         details = []
         remedy = "Enable versions, and use a SAS of the container with only the permissions rcwdl."
-    setting = f"pgbackrest_unprotected = {json.dumps([*accepted, bucket.name])}"
     return ClusterError(
         f"an intruder on a database host could destroy the backups in {bucket.url}: {flaw}",
-        f"{remedy} {MANUAL} To accept the risk, set {setting}.",
+        f"{remedy} {MANUAL} To accept the risk, set {accepting(bucket, accepted)}.",
         details,
     )
