@@ -2,7 +2,9 @@
 
 import json
 import re
+import subprocess
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -186,6 +188,14 @@ def test_an_undone_adoption_returns_the_privileges_as_they_were(pooler: str) -> 
         for _ in range(2):
             server.sql(f"SET search_path = pg_catalog;\n{saved}\n{undo}")
             assert access(server) ^ before == {"postgres|CREATE|later"}
+
+
+def test_the_undo_of_an_adoption_by_0_6_ends_without_saved_privileges(tmp_path: Path) -> None:
+    script = text_of("debian", "node1", adopt.SCRIPT).replace(adopt.DIRECTORY, str(tmp_path))
+    (tmp_path / "begun").touch()
+    stand_ins = "systemctl() { :; }; runuser() { return 3; }\n"
+    subprocess.run(["sh", "-c", stand_ins + script, "run", "clean"], check=True)
+    assert (tmp_path / "undone").exists()
 
 
 def access(server: Server) -> set[str]:
