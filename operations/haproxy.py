@@ -7,6 +7,7 @@ from pyinfra import host
 from pgha.agents.early_failover.ports import READER_PORTS
 from pgha.facts.haproxy import HaproxyChecks, HaproxySessions, HaproxySwitches
 from pgha.facts.network import RoutedSessions, Session
+from pgha.facts.patroni import PatroniStatus
 from pgha.model.cluster import Node
 from pgha.model.hosts import Host, unique
 from pgha.model.metrics import PORTS
@@ -14,10 +15,10 @@ from pgha.model.secrets import Secrets
 from pgha.model.systems.versions import Feature
 from pgha.model.tasks import command
 from pgha.model.tls import CA_FILE, ServiceIdentity
-from pgha.operations import Commands, operation, packages
+from pgha.operations import Commands, operation, packages, run
 from pgha.operations.util import files, selinux, services
 from pgha.operations.util.files import File
-from pgha.operations.util.reading import read
+from pgha.operations.util.reading import read, read_if_up
 from pgha.operations.util.wait import Seen, wait_until
 
 UNIT = "haproxy.service"
@@ -113,7 +114,10 @@ def check_writes(node: Node, secrets: Secrets) -> None:
 
     def look() -> Seen:
         switches = read(HaproxySwitches, config=CONFIG)
-        return Seen("; ".join([write_error(node, secrets), *map(str, switches)]))
+        error = write_error(node, secrets)
+        servers = {each.server for each in switches if each.proxy == "rw"}  # "" is its frontend
+        is_final = bool(error and servers and servers & {"", *_primaries(node)})
+        return Seen("; ".join([error, *map(str, switches)]), is_final=is_final)
 
     wait_until(
         "a write through HAProxy",
@@ -123,6 +127,13 @@ def check_writes(node: Node, secrets: Secrets) -> None:
         look=look,
     )
     host.noop("writes reach the primary")
+
+
+def _primaries(node: Node) -> list[str]:
+    """Return the primaries that the first reachable member finds. Only members can query them."""
+    names = (each.name for each in node.cluster.postgres_members if each.name in run.active_hosts())
+    views = (read_if_up(PatroniStatus, name, urls=node.cluster.rest_urls) for name in names)
+    return [member.name for member in next(filter(None, views), []) if member.is_leader]
 
 
 def connect(node: Node, secrets: Secrets, address: str, port: int, times: int = 1) -> list[Session]:
