@@ -100,10 +100,10 @@ def move_primary(node: Node, secrets: Secrets, candidate: str | None) -> None:
     if suspends:
         durability.suspend(node=node)
     if node.is_postgres:
-        switch_over(node=node, secrets=secrets, candidate=candidate)
+        switch_over(node=node, secrets=secrets, candidate=candidate, suspends=suspends)
     run.barrier("check the cluster")
     if node.is_postgres:
-        wait_healthy(node=node)
+        wait_healthy(node=node, suspends=suspends)
     if suspends:
         durability.enforce(node=node)
     if node.is_haproxy:
@@ -144,15 +144,27 @@ def prepare(node: Node, candidate: str | None) -> Commands:
 
 
 @operation("Switch over")
-def switch_over(node: Node, secrets: Secrets, candidate: str | None) -> Commands:
+def switch_over(
+    node: Node, secrets: Secrets, candidate: str | None, suspends: bool = False
+) -> Commands:
     """Request the switchover on the first database host, while the pools are paused.
 
     + candidate: the new primary; None for the replica with the least lag
+    + suspends: this run has suspended strict durability, which must not outlast a refusal
     """
-    cluster = node.cluster
-    if not _is_first(cluster):
+    if not _is_first(node.cluster):
         host.noop("done by another host")
         return
+    try:
+        yield from _send_request(node, secrets, candidate)
+    except ClusterError:
+        if suspends:
+            yield from durability.end_suspension(node)
+        raise
+
+
+def _send_request(node: Node, secrets: Secrets, candidate: str | None) -> Commands:
+    cluster = node.cluster
     members = read_members(cluster) or []
     old, new = _plan(node, members, candidate)
     others = [] if candidate else [m.name for m in members if _is_possible(node, members, m.name)]
@@ -189,7 +201,7 @@ def _command(node: Node, secrets: Secrets, old: PatroniMember, new: PatroniMembe
 
 
 @operation("Wait until all members are healthy")
-def wait_healthy(node: Node) -> None:
+def wait_healthy(node: Node, suspends: bool = False) -> Commands:
     """Wait until the candidate is the primary and all other members stream.
 
     Fails as soon as the switchover has ended otherwise. Only the first database host waits.
@@ -201,6 +213,8 @@ def wait_healthy(node: Node) -> None:
     request = _request()
     primary = _wait_for_outcome(cluster, request)
     if primary == request.old:
+        if suspends:
+            yield from durability.end_suspension(node)
         raise ClusterError(
             f"could not switch over to {request.new}: {primary} is still the primary",
             f"`journalctl -u patroni` on both says why. Try again when {request.new} streams.",

@@ -218,6 +218,12 @@ def test_a_major_upgrade_leaves_one_member_as_the_way_back(script: Script) -> No
     )
 
 
+def test_a_major_upgrade_is_strict_again_before_its_backup(script: Script) -> None:
+    names = script("day2/upgrade_major.py", major="19", confirm="pgha").names
+    backup = names.index("Create the stanza and the first backup")
+    assert "Enforce strict durability" in names[:backup]
+
+
 def test_keeping_an_upgrade_forgets_it_last(script: Script) -> None:
     assert_steps(
         script("day2/upgrade_keep.py", UPGRADED),

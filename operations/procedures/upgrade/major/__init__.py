@@ -55,6 +55,8 @@ def upgrade(node: Node, secrets: Secrets, plan: MajorPlan) -> None:
     if is_upgraded:
         _configure_member(new, secrets)
         patroni.members.wait_healthy(node=new)
+    if node.name == plan.primary:
+        durability.enforce(node=new)  # the backup may take hours, or fail
     _back_up(new, secrets, plan.primary)
     _apply_settings(new, secrets, plan.primary, is_upgraded)
     if node.name == plan.primary:
