@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Any
 
+from pgha.agents.common.keys import is_suspended
 from pgha.facts.patroni import PatroniConfig
 from pgha.model.cluster import Cluster, Node
-from pgha.model.postgres.patroni_config import is_suspended
 from pgha.model.secrets import Secrets
 from pgha.model.tasks import command
 from pgha.operations.checks.result import NOTHING, CheckResult
@@ -20,8 +20,7 @@ def collect(node: Node, _: Secrets) -> object:
 def evaluate(_: Cluster, members: Mapping[str, Mapping[str, Any]]) -> CheckResult | None:
     """Strict durability is in force, if the last deploy has applied it.
 
-    A command that works without a replica suspends it. It stays suspended if that command is
-    interrupted, or ends before a replica streams.
+    A command that works without a replica suspends it.
     Do: When a replica streams, deploy.
     """
     if not any(map(is_suspended, members.values())):

@@ -1,7 +1,7 @@
 """Strict durability: enforce it once a replica streams, and suspend it for work without one.
 
 A suspension changes only Patroni's own key. The record of the last deploy keeps the setting, so the
-check `durability` and a drift check report a run that was killed, and the next deploy ends it.
+check `durability`, a drift check and an alert report a killed run, and the next deploy ends it.
 """
 
 from collections.abc import Sequence
@@ -9,10 +9,11 @@ from collections.abc import Sequence
 from pyinfra import host, state
 from pyinfra.api import StringCommand
 
+from pgha.agents.common.keys import is_suspended
 from pgha.facts.patroni import PatroniConfig
 from pgha.facts.postgresql import ParameterValues
 from pgha.model.cluster import Cluster, Node
-from pgha.model.postgres.patroni_config import STRICT, is_suspended
+from pgha.model.postgres.patroni_config import STRICT
 from pgha.model.safety import PatroniMember, has_replica, leader, without_copy
 from pgha.model.tasks import command
 from pgha.operations import Commands, operation

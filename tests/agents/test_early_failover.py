@@ -533,6 +533,21 @@ def test_metrics_have_the_reason_only_while_no_member_is_promoted():
     assert "} 1" not in shown.metrics(7)
 
 
+@pytest.mark.parametrize(
+    ("applied", "live", "expected"),
+    [
+        ({"synchronous_mode_strict": True}, False, 1),
+        ({"synchronous_mode_strict": True}, True, 0),
+        ({"synchronous_mode_strict": False}, False, 0),
+        ("edited by hand", False, 0),
+    ],
+)
+def test_metrics_show_a_suspension_of_strict_durability(applied, live, expected):
+    shown = status.Status()
+    shown.config = {"pgha_applied": applied, "synchronous_mode_strict": live}
+    assert f"\npgha_durability_suspended {expected}\n" in shown.metrics(7)
+
+
 def test_an_error_of_a_part_is_shown_until_that_part_works_again(monkeypatch):
     shown, texts = status.Status(), list[str]()
     monkeypatch.setattr(status, "notify", texts.append)

@@ -222,6 +222,12 @@ def test_alert_about_the_gate() -> None:
         wait_for(f"GateFails {node}")
 
 
+def test_alert_about_a_suspension_of_strict_durability() -> None:
+    edit = f"{PATRONICTL} edit-config --force -s synchronous_mode_strict"
+    with sensitive_rules(), fault(bed.primary(), f"{edit}=false", f"{edit}=true"):
+        wait_for("DurabilitySuspended")
+
+
 def test_alerts_about_etcd() -> None:
     with ExitStack() as stack:
         stack.enter_context(sensitive_rules())

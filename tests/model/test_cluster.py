@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from pgha.agents.common.keys import is_suspended
 from pgha.model.cluster import ARCHIVE_PUSH, Cluster
 from pgha.model.inventory.names import InventoryHost
 from pgha.model.inventory.validation import build_cluster
@@ -14,7 +15,6 @@ from pgha.model.postgres.access import pg_hba, pg_ident
 from pgha.model.postgres.patroni_config import (
     bootstrap_configuration,
     dynamic_configuration,
-    is_suspended,
     merge_settings,
 )
 from pgha.model.settings import profiles

@@ -82,6 +82,16 @@ def test_what_the_gate_reports_raises_an_alert(alert, series, time, tmp_path) ->
     assert run(tmp_path, {**healthy, series: (1, 1)}, {"0m": [], time: [alert]}, minutes=1) == ""
 
 
+@pytest.mark.parametrize(("standby", "alerts"), [(1, ["DurabilitySuspended"]), (0, [])])
+def test_a_suspension_raises_an_alert_once_a_deploy_can_end_it(standby, alerts, tmp_path) -> None:
+    series = {
+        'patroni_primary{cluster="pgha", host="node1"}': (1, 1),
+        'patroni_quorum_standby{cluster="pgha", host="node2"}': (standby, standby),
+        'pgha_durability_suspended{cluster="pgha", host="node1"}': (1, 1),
+    }
+    assert run(tmp_path, series, {"9m": [], "10m": alerts}, minutes=1) == ""
+
+
 @pytest.mark.parametrize(
     ("mountpoint", "of", "early", "late"),
     [

@@ -148,6 +148,13 @@ def is_true(value: object) -> bool:
     return str(value).lower() in ("on", "true", "yes", "1")
 
 
+def is_suspended(config: Mapping[str, Any]) -> bool:
+    """Return whether the last deploy has applied strict durability, but it is not in force."""
+    applied, name = config.get("pgha_applied"), "synchronous_mode_strict"
+    is_wanted = isinstance(applied, dict) and is_true(applied.get(name))
+    return is_wanted and not is_true(config.get(name))
+
+
 def names_a_source(standby_cluster: object) -> bool:
     """Return whether Patroni follows another site with this value of its configuration."""
     names = ("host", "port", "restore_command")

@@ -129,6 +129,7 @@ class Service:
         self.voting.update(keys)
         for since, client in waiting:
             self.answer(keys, client, time.monotonic() - since)
+        self.status.config = keys.config
         self.status.set(status.GATE, self.state(keys))
         self.take_step(keys)
         self.supply_goal(keys)

@@ -11,6 +11,7 @@ from threading import Lock, Thread
 
 from ..common import files
 from ..common.etcd import EtcdError
+from ..common.keys import is_suspended
 from .hangs import Cause
 
 UNIT = "pgha-early-failover.service"
@@ -30,6 +31,7 @@ class Status:
         self._states, self._errors = dict[str, str](), dict[str, str]()
         self._slow, self._text, self._written = dict[str, float](), "", 0.0
         self._hanging: Mapping[str, Cause] = {}
+        self.config: Mapping[str, object] = {}  # Patroni's dynamic configuration
         self._lock = Lock()
 
     def repeat(self, part: str, step: Callable[[], object], pause: float = 0.0) -> None:
@@ -96,6 +98,9 @@ class Status:
         name = "pgha_gate_timestamp_seconds"
         text = f"# HELP {name} When the service for failovers last ran its loop.\n"
         text += f"# TYPE {name} gauge\n{name} {now:.0f}\n"
+        name = "pgha_durability_suspended"
+        text += f"# HELP {name} Whether strict durability is suspended.\n"
+        text += f"# TYPE {name} gauge\n{name} {is_suspended(self.config):d}\n"
         for title, samples in gauges.items():
             name = title.split()[0]
             text += f"# HELP {title}\n# TYPE {name} gauge\n"

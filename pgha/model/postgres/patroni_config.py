@@ -216,11 +216,6 @@ def merge_settings(live: Mapping[str, Any], cluster: Cluster) -> ConfigPatch:
     return merge({**live, **enforced}, dynamic_configuration(cluster))
 
 
-def is_suspended(live: Mapping[str, Any]) -> bool:
-    """Return whether the last deploy has applied strict durability, but it is not in force."""
-    return bool((live.get(APPLIED) or {}).get(STRICT)) and not live.get(STRICT)
-
-
 def new_parameters(live: Mapping[str, Any], desired: Mapping[str, Any]) -> dict[str, Any]:
     """Return PostgreSQL's parameters after a merge, or {} if it changes none of them."""
     changes = merge(live, desired).patch.get("postgresql", {}).get("parameters", {})
