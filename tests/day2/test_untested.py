@@ -18,6 +18,8 @@ def test_a_plan_warns_once(script, version, secrets_file):
     [
         (19, {"postgresql-19": "19.99-1", "patroni": "4.1.99-1"}, 0),
         (20, {"postgresql-20": "20~beta1-1", "patroni": "4.2.0-1"}, 2),
+        (18, {"pgbouncer": "1.26.2-1"}, 0),
+        (18, {"pgbouncer": "1.27.0-1"}, 1),
         (18, {}, 0),
     ],
 )

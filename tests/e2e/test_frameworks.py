@@ -60,10 +60,10 @@ def test_a_killed_migration_can_be_repeated():
     assert errors(pooled) <= errors(direct)
 
 
-def dumped_rows(port):
-    """Return the rows in a dump of the table `dumped`, or None if pg_dump fails."""
+def dumped_rows(port, table="dumped"):
+    """Return the rows in a dump of a table, or None if pg_dump fails."""
     login = f"host={bed.VIRTUAL_IP} port={port} user=app dbname=app"
-    dump = f"pg_dump --table public.dumped '{login}' || echo FAILED"
+    dump = f"pg_dump --table public.{table} '{login}' || echo FAILED"
     command = f"read -r PGPASSWORD; export PGPASSWORD; {dump}"
     lines = bed.on(bed.NODES[0], command, stdin=bed.secrets()["app"]).splitlines()
     return None if "FAILED" in lines else [line for line in lines if line.startswith("row ")]
@@ -81,6 +81,19 @@ def test_a_dump_works_or_the_check_names_its_port():
     if None in outputs:
         advice = "".join(text for text in checks.described().values() if "warning" in text)
         assert f"to port {bed.RW}" in advice or "to the port for writes" in advice, outputs
+
+
+def test_no_dump_omits_the_rows_that_a_policy_hides():
+    with bed.connect(bed.RW) as session:
+        if session.info.server_version < 180000:
+            pytest.skip("docs/limits.md names this fault")
+        session.execute(
+            "CREATE TABLE hidden AS VALUES ('row 1'), ('row 2');"
+            " ALTER TABLE hidden ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;"
+            " CREATE POLICY first_row ON hidden USING (column1 = 'row 1')"
+        )
+    assert dumped_rows(bed.RW, "hidden") is None
+    assert dumped_rows(bed.POOLED, "hidden") is None
 
 
 def test_no_planned_change_causes_an_error():

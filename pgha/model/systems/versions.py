@@ -42,9 +42,9 @@ class Program(Enum):
         return name.format(platform.postgresql_version)
 
 
-# The newest release series that the tests have run with. pgha depends on details of both programs
+# The newest release series that the tests have run with. pgha depends on details of these programs
 # that a new series may change. CONTRIBUTING.md lists them.
-TESTED = {Program.POSTGRESQL: "19", Program.PATRONI: "4.1"}
+TESTED = {Program.POSTGRESQL: "19", Program.PATRONI: "4.1", Program.PGBOUNCER: "1.26"}
 NEWER_HINT = (
     'Newer packages are in PGDG\'s repository (packages_source = "pgdg"), and in newer releases of'
     " the operating system."
