@@ -43,6 +43,7 @@ node, steps = preflight.check()  # refuses an unsafe run, and prints what will c
 
 if run.begin_phase("packages"):
     packages.deploy(node)
+    pgbouncer.install_fix(node)
 if run.begin_phase("system"):
     system.deploy(node)
 if run.begin_phase("firewall"):

@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from pyinfra import host
 from pyinfra.api import StringCommand
 
+from pgha.facts.packages import HeldPackages, PackageUpdates
 from pgha.facts.pgbouncer import PAUSE_UNIT
 from pgha.facts.postgresql import SERVICE, Access, PoolerAccess
 from pgha.model.cluster import Node
@@ -21,11 +22,13 @@ from pgha.model.sql import name_of
 from pgha.model.systems.versions import Feature
 from pgha.model.tls import ServiceIdentity
 from pgha.operations import Commands, operation, packages, postgresql
+from pgha.operations.packages import updates
 from pgha.operations.util import files, services
 from pgha.operations.util.files import File
 from pgha.operations.util.reading import read
+from pgha.operations.util.run_state import per_run
 
-UNIT, USER = "pgbouncer.service", "pgbouncer"
+UNIT, USER, PACKAGE = "pgbouncer.service", "pgbouncer", "pgbouncer"
 UNITS = "/etc/systemd/system"
 CONFIG, DROP_IN = pools.CONFIG, f"{UNITS}/{UNIT}.d/pgha.conf"
 SOCKET_DIR, AUTH_FILE = "/run/pgbouncer", "/etc/pgbouncer/pgha-users.txt"
@@ -76,6 +79,34 @@ ACCESS = (
     "GRANT EXECUTE ON FUNCTION pgbouncer.verifier(text) TO pgbouncer;",
     "COMMIT;",
 )
+
+fixes = per_run(dict[str, str])
+"""By host, the version that this deploy installs, since the present one lets clients swap roles."""
+
+
+def plan_fix(node: Node) -> None:
+    """Look for that version in the package lists that this host has. A user's own hold remains."""
+    if packages.supports(node, Feature.SEPARATE_CLIENTS):
+        return
+    family = node.platform.family
+    for update in read(PackageUpdates, family=family, only_for=[PACKAGE]) or ():
+        if update.separates_clients and (
+            node.cluster.packages.locked or PACKAGE not in read(HeldPackages, family=family)
+        ):
+            fixes()[node.name] = update.new
+
+
+def install_fix(node: Node) -> None:
+    if node.name in fixes():
+        updates.download(node=node, names=[PACKAGE])
+        note_restart()
+        updates.install(node=node, names=[PACKAGE])
+
+
+@operation("Note that PgBouncer needs a restart")
+def note_restart() -> Commands:
+    """Make `configure` restart PgBouncer, also in the run that continues an interrupted one."""
+    yield StringCommand(f"touch -c {DROP_IN}")
 
 
 def deploy(node: Node) -> None:

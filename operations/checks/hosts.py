@@ -153,10 +153,11 @@ def collect_versions(node: Node, _: Secrets) -> Versions:
 def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
     """No server program of the cluster has a pending update, or is newer than pgha's tests.
 
-    It only warns. Each update counts, from any repository, for PostgreSQL, Patroni, etcd, HAProxy,
-    PgBouncer, keepalived, pgBackRest and the programs for monitoring. For the cluster's other
-    packages, only security updates count. It also warns if pgBackRest is too old to restore deleted
-    backups from the versions in S3. Known vulnerabilities without an update are only named.
+    It fails if PgBouncer's fix for CVE-2026-145683 is pending. It warns of any update of
+    PostgreSQL, Patroni, etcd, HAProxy, PgBouncer, keepalived, pgBackRest and the programs for
+    monitoring, and of security updates of the cluster's other packages. It also warns if pgBackRest
+    is too old to restore deleted backups from the versions in S3. Known vulnerabilities without an
+    update are only named.
     Do: See "Install minor releases" in docs/upgrades.md.
     """
     if not found:
@@ -173,6 +174,9 @@ def versions(_: Cluster, found: Mapping[str, Versions]) -> CheckResult | None:
         warnings["; ".join(newer)] = UNTESTED_HINT
     if not all(each.can_read_old_versions for each in found.values()):
         warnings[Feature.MANY_VERSIONS.limit] = NEWER_HINT
+    if any(update.separates_clients for each in found.values() for update in each.updates or ()):
+        problems = [Feature.SEPARATE_CLIENTS.limit, *warnings]
+        return CheckResult("failed", "; ".join(problems), " ".join(warnings.values()))
     if warnings:
         return CheckResult("warning", "; ".join(warnings), " ".join(warnings.values()))
     if unread := [name for name, each in found.items() if each.updates is None]:

@@ -8,6 +8,7 @@ from pgha.facts.patroni import PatroniConfig, PatroniStatus
 from pgha.facts.postgresql import ParameterValues, RestartParameters
 from pgha.model.cluster import Cluster, Node
 from pgha.model.deploy.plan import (
+    POOLER_FIX,
     SWITCHOVER,
     Running,
     changes_for_history,
@@ -24,7 +25,7 @@ from pgha.model.settings.types import Effect
 from pgha.model.systems import versions
 from pgha.model.tasks import RENEWAL, command
 from pgha.model.text import listed, some
-from pgha.operations import own_steps, packages, run
+from pgha.operations import own_steps, packages, pgbouncer, run
 from pgha.operations.migrations import etcd_peers, network_rules
 from pgha.operations.packages import side_effects
 from pgha.operations.patroni.dynamic_config import due_restarts
@@ -51,6 +52,8 @@ def prepare(node: Node) -> None:
         _new_watchdogs().add(node.name)
     if run.includes_phase("packages"):
         packages.plan(node)
+        if node.is_haproxy and run.includes_phase("haproxy"):
+            pgbouncer.plan_fix(node)
 
 
 def host_changes(cluster: Cluster) -> dict[str, list[str]]:
@@ -79,6 +82,8 @@ def announce(node: Node) -> None:
     if run.task() is not RENEWAL:
         groups |= deleted_roles.plan(node)
         history.note_settings(changes_for_history(node.cluster, records.values()))
+    if fixes := pgbouncer.fixes():
+        groups[POOLER_FIX] = [f"{name}: pgbouncer {fixes[name]}" for name in sorted(fixes)]
     if run.options().renew:
         groups.setdefault(Effect.RELOAD, []).append("renews all certificates and keys")
     if run.includes_phase("etcd") and (names := etcd_peers.decide(node).restarting):

@@ -222,6 +222,22 @@ def test_a_pgbouncer_without_the_fixes_of_1_26_2_is_named(cluster: Cluster) -> N
     assert result("1.26.2-1.pgdg13+1") == CheckResult("ok", "no update is pending")
 
 
+@pytest.mark.parametrize(
+    ("package", "old", "new", "status"),
+    [
+        ("pgbouncer", "1.26.1-1", "1.26.2-1", "failed"),
+        ("pgbouncer", "1.24.1-1+deb13u3", "1.26.1-1", "warning"),
+        ("pgbouncer", "1.26.2-1", "1.26.3-1", "warning"),
+        ("keepalived", "1.26.1-1", "1.26.2-1", "warning"),
+    ],
+)
+def test_only_the_pending_fix_of_pgbouncer_fails(
+    cluster: Cluster, package: str, old: str, new: str, status: str
+) -> None:
+    found = {"node1": hosts.Versions("", [Update(package, old, new)])}
+    expect(hosts.versions(cluster, found), status, f"{package} {new} on node1")
+
+
 def versions_of(host: str, facts: object, **case: object) -> dict[str, hosts.Versions]:
     check, readings = next(c for c in checks.CHECKS if c.name == "versions"), Readings(dict)
     arguments = {"checks": [check], "readings": readings}

@@ -84,6 +84,8 @@ class Simulation:
     + states: by member, its state if that is not the usual one
     + faults: by host, what is wrong there; `has` is called with the possible words
     + updates: the packages for which all hosts have an update
+    + pgbouncer: its installed version
+    + held: the packages that all hosts hold
     + upgrade: by member, the state of its part in the major upgrade PLAN
     + versions: by member, that of its data if it is not 18
     + adoption: by host, the flags of an adoption; None for hosts that pgha has deployed
@@ -105,6 +107,8 @@ class Simulation:
     faults: dict[str, list[str]] = field(default_factory=dict)
     etcd: list[str] = field(default_factory=lambda: [*NODES])
     updates: list[str] = field(default_factory=list)
+    pgbouncer: str = ""
+    held: list[str] = field(default_factory=list)
     upgrade: dict[str, str] = field(default_factory=dict)
     versions: dict[str, int] = field(default_factory=dict)
     adoption: dict[str, list[str]] | None = None
@@ -321,7 +325,11 @@ class Simulation:
         return [p for p in paths if "*" not in p and (is_replica or "standby.signal" not in p)]
 
     def InstalledPackages(self, _: str, **__: Any) -> dict[str, str]:
-        return {"pgbackrest": "99", "patroni": "99"}
+        versions = {"pgbackrest": "99", "patroni": "99", "pgbouncer": self.pgbouncer}
+        return {package: version for package, version in versions.items() if version}
+
+    def HeldPackages(self, _: str, **__: Any) -> set[str]:
+        return {*self.held}
 
     def PatroniVersion(self, _: str) -> str:
         return "patroni 99"
@@ -330,7 +338,8 @@ class Simulation:
         return dict.fromkeys(names, "99")
 
     def PackageUpdates(self, _: str, **__: Any) -> list[Update]:
-        return [Update(package, "99", "99.1") for package in self.updates]
+        installed = self.InstalledPackages("")
+        return [Update(package, installed.get(package, "99"), "99.1") for package in self.updates]
 
     def OutdatedServices(self, host: str) -> dict[str, str]:
         return dict.fromkeys(self.outdated.get(host, []), "/usr/lib/replaced")

@@ -31,7 +31,8 @@ RESTARTS, SWITCHOVER = "restarts PostgreSQL on", "with one switchover"
 NEXT_RESTART = "takes effect with the next restart of PostgreSQL, and causes none"
 PARAMETERS = "postgresql_parameters"
 NEW_PURPOSE = "changes the purpose of replicas; PostgreSQL may restart there"
-ENDING_SESSIONS = (NEW_UNITS, NEW_PURPOSE, Effect.ADDRESS, Effect.PRIMARY)
+POOLER_FIX = "installs a security fix and restarts PgBouncer, one host at a time"
+ENDING_SESSIONS = (NEW_UNITS, NEW_PURPOSE, POOLER_FIX, Effect.ADDRESS, Effect.PRIMARY)
 
 
 @dataclass(frozen=True)

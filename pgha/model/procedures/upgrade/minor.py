@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from pgha.model.cluster import Cluster, Node
 from pgha.model.errors import ClusterError
-from pgha.model.systems.versions import numbers
+from pgha.model.systems.versions import Feature, numbers
 from pgha.model.text import listed
 
 # A deploy installs these, but they belong to the operating system.
@@ -47,6 +47,12 @@ class Update(NamedTuple):
     old: str
     new: str
     is_security: bool = False
+
+    @property
+    def separates_clients(self) -> bool:
+        """Return whether this is the update that keeps pooled clients from each other's roles."""
+        has_fix = Feature.SEPARATE_CLIENTS.is_in
+        return self.package == "pgbouncer" and has_fix(self.new) and not has_fix(self.old)
 
 
 @dataclass(frozen=True)
