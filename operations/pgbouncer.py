@@ -173,7 +173,7 @@ def configure(node: Node) -> Commands:
         "has_loans": pools.has_loans(node.cluster),
         "tracked": tracked,
         "reset": pools.RESET,
-        "ignored": pools.ignored_parameters(node.cluster),
+        "ignored": pools.ignored_parameters(node.cluster, has_defaults),
         "suffix": READS,
         "fits": pools.fits,
     }

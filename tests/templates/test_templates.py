@@ -681,12 +681,17 @@ def test_each_client_keeps_the_parameters_that_postgresql_reports(
 
 
 @pytest.mark.parametrize(
-    ("version", "ignored"), [(17, "extra_float_digits,search_path"), (18, "extra_float_digits")]
+    ("pgbouncer_version", "version", "ignored"),
+    [
+        ("1.24.1-1+deb13u3", 17, "extra_float_digits"),
+        ("1.26.1-1", 17, "extra_float_digits,search_path"),
+        ("1.26.1-1", 18, "extra_float_digits"),
+    ],
 )
-def test_a_login_may_name_a_search_path_that_pgbouncer_cannot_keep(
-    version: int, ignored: str
+def test_a_search_path_is_ignored_only_if_pgbouncer_can_neither_keep_nor_refuse_it(
+    pgbouncer_version: str, version: int, ignored: str
 ) -> None:
-    config = pgbouncer_ini(postgresql_version=version)["pgbouncer"]
+    config = pgbouncer_ini(pgbouncer_version, postgresql_version=version)["pgbouncer"]
     assert config["ignore_startup_parameters"] == ignored
 
 

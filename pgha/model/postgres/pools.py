@@ -106,11 +106,12 @@ def tracked_parameters(cluster: Cluster) -> str:
     return f"{names}, search_path" if cluster.postgresql.version >= 18 else names
 
 
-def ignored_parameters(cluster: Cluster) -> str:
+def ignored_parameters(cluster: Cluster, always_tracks: bool) -> str:
     """Return the parameters that PgBouncer accepts in a login, but does not apply.
 
-    PostgreSQL 17 does not report search_path, so PgBouncer cannot keep it for each client. To
-    refuse it would lock out clients that only name the default (currentSchema=public).
+    PostgreSQL 17 does not report search_path, so PgBouncer cannot keep it for each client, and
+    should refuse such a login. A PgBouncer that always tracks it cannot refuse it. That one misses
+    the reset, so the client would get its schema in some transactions, and the default in others.
     """
     names = "extra_float_digits"
-    return names if cluster.postgresql.version >= 18 else f"{names},search_path"
+    return f"{names},search_path" if always_tracks and cluster.postgresql.version < 18 else names
