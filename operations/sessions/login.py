@@ -20,6 +20,7 @@ from pgha.model.postgres import psql_command, session
 from pgha.model.postgres.psql_command import Options
 from pgha.model.secrets import store
 from pgha.model.secrets.scram import is_verifier_of, verifier
+from pgha.model.sql import TEMPORARY_MARK
 from pgha.operations import sessions
 from pgha.operations.secrets import secrets_source
 from pgha.operations.sessions import audit
@@ -51,6 +52,7 @@ CREATE ROLE {role} LOGIN PASSWORD '{verifier}' VALID UNTIL :'until' IN ROLE :"ow
 INSERT INTO pg_db_role_setting
 SELECT setdatabase, '{role}'::regrole, setconfig FROM pg_db_role_setting WHERE setrole = :id;
 ALTER ROLE {role} SET role = :'owner';
+ALTER ROLE {role} SET {mark};
 COMMIT
 """
 AWAIT_ROLE = """
@@ -130,7 +132,8 @@ def _owner(cluster: Cluster, name: str, is_replica: bool, options: Options) -> I
     role, password = f"pgha_psql_{secrets.token_hex(8)}", secrets.token_hex(16)
     primary = sessions.find_member(cluster) if is_replica else name
     try:
-        run(primary, CREATE_ROLE.format(role=role, verifier=verifier(password)))
+        create = CREATE_ROLE.format(role=role, verifier=verifier(password), mark=TEMPORARY_MARK)
+        run(primary, create)
         if is_replica:
             run(name, AWAIT_ROLE.format(role=role))
         yield _login(role, password)

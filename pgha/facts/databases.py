@@ -15,7 +15,7 @@ from pgha.model.databases.deleted_roles import IS_SESSION, Access
 from pgha.model.databases.privileges import Grant
 from pgha.model.databases.server_state import ServerState
 from pgha.model.postgres import session
-from pgha.model.sql import IS_UNFINISHED, KEEPS_CLIENTS_OUT
+from pgha.model.sql import IS_UNFINISHED, KEEPS_CLIENTS_OUT, TEMPORARY_MARK
 from pgha.model.systems.logs import Cause
 
 # One psql session reads all databases. Verifiers stay on the host: their salt and hash are enough
@@ -239,15 +239,10 @@ SELECT json_build_object(
 
 
 class TemporaryRoles(Query[list[str] | None]):
-    """Return the logins of running commands, and the roles of unfinished imports."""
+    """Return the logins of `pgha psql`, and those of the subscriptions of an import."""
 
-    logins = """
-SELECT rolname::text FROM pg_roles
-WHERE rolname ~ '^pgha_(psql|put_back)_[0-9a-f]+$' AND rolvaliduntil < now() + '1 day'"""
-    # The last result counts. Before the first import, the table does not exist.
     query = f"""
-SELECT to_json(ARRAY({logins})); SELECT to_json(ARRAY({logins} UNION ALL
-    SELECT state->>'name' || suffix FROM {IMPORTS}, unnest(ARRAY['', '_owner']) suffix))
+SELECT to_json(ARRAY(SELECT rolname FROM pg_roles WHERE '{TEMPORARY_MARK}' = ANY (rolconfig)))
 """  # noqa: S608
 
 

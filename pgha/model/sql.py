@@ -13,6 +13,9 @@ IMPORT_PREFIX = "pgha_import_"
 # Until it is complete, a database has this comment, and only superusers can connect to it.
 UNFINISHED = "pgha is restoring this database"
 PUT_BACK_PREFIX = "pgha_put_back_"
+# A parameter of the logins that commands create. Any role with CREATEROLE could choose their names,
+# but only a superuser can give a role a parameter that PostgreSQL does not know.
+TEMPORARY_MARK = "pgha.temporary=on"
 DATABASE_ACL = "aclexplode(coalesce(datacl, acldefault('d', datdba)))"
 # Conditions for a row of pg_database. The comment is not enough, since the owner can set it.
 KEEPS_CLIENTS_OUT = f"""(datconnlimit = 0 OR NOT EXISTS (

@@ -7,7 +7,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from pgha.facts.databases import RoleAccess, ServerObjects, TemporaryRoles
+from pgha.facts.databases import RoleAccess, ServerObjects
 from pgha.model.cluster import Node
 from pgha.model.databases import deleted_roles
 from pgha.model.databases.deleted_roles import FORMER, Access
@@ -284,13 +284,6 @@ def test_the_owner_of_an_enabled_subscription_is_refused(server: Server) -> None
     with pytest.raises(ClusterError, match="owns the subscription feed in the database postgres"):
         check()
     check(alice={})  # she is back in the settings
-
-
-@needs_postgres
-def test_the_roles_of_imports_are_read_from_their_table(server: Server) -> None:
-    assert ask(server, TemporaryRoles) == []
-    server.sql(f"""{CREATE_TABLE}; INSERT INTO {TABLE} VALUES ('shop', '{{"name": "a"}}')""")
-    assert ask(server, TemporaryRoles) == ["a", "a_owner"]
 
 
 @needs_postgres

@@ -12,6 +12,7 @@ from pgha.model.databases import excess
 from pgha.model.settings.databases import Objects
 from pgha.operations import postgresql
 from pgha.operations.sessions.importing import actions, fence
+from pgha.operations.sessions.importing.move import TABLE
 from pgha.operations.util.wait import within
 from tests.support.clusters import cluster_with
 from tests.support.local_facts import read
@@ -99,6 +100,28 @@ def test_the_name_of_an_import_hides_nothing_from_drift(clusters):
     lines = "\n".join(drift(old))
     assert f"role {name}_owner can log in" in lines
     assert f"role reader has USAGE ON SCHEMA {name}" in lines
+
+
+def test_the_name_of_a_running_import_hides_nothing_from_drift(clusters):
+    assert clusters.begin("mover") == 0
+    name = clusters.target.sql(f"SELECT state->>'name' FROM {TABLE}")
+    sql(
+        clusters.target,
+        f"CREATE ROLE {name} LOGIN; CREATE ROLE {name}_owner LOGIN;"
+        f" CREATE SCHEMA IF NOT EXISTS {name}; GRANT USAGE ON SCHEMA {name} TO reader",
+    )
+    lines = "\n".join(drift(clusters.target))
+    assert f"role {name} can log in" in lines
+    assert f"role {name}_owner can log in" in lines
+    assert f"role reader has USAGE ON SCHEMA {name}" in lines
+
+
+def test_the_role_of_a_confined_subscription_is_no_drift(clusters):
+    forced = "ALTER TABLE sales.orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"
+    sql(clusters.source, forced)
+    assert clusters.begin("mover") == 0
+    assert [role.endswith("_owner") for role in ask(clusters.target, TemporaryRoles)] == [True]
+    assert drift(clusters.target) == []
 
 
 def test_only_a_role_that_waits_for_its_password_gets_that_of_the_source(clusters):

@@ -1,5 +1,6 @@
 """`pgha psql` on a real server: whose session it is, what a host shows, and how psql behaves."""
 
+import json
 import os
 import pty
 import re
@@ -355,12 +356,28 @@ def test_a_policy_does_not_silently_hide_rows(server: Server) -> None:
 
 
 def test_neither_the_check_nor_drift_reports_a_temporary_role(server: Server) -> None:
-    tomorrow = server.sql("SELECT now() + '23 hours'")
-    server.sql(f"CREATE ROLE pgha_psql_aa LOGIN VALID UNTIL '{tomorrow}'")
-    server.sql("CREATE ROLE pgha_psql_bb LOGIN")
+    words = command(server, "team", "-Atc", "SELECT session_user", "-f", "-")
     script = f"\\set declared {{}}\n{files.render('findings/logins.sql.j2')}"
-    findings = server.run("psql", "-XAt", "-v", "ON_ERROR_STOP=1", "postgres", stdin=script)
-    exempt = server.sql(TemporaryRoles.logins)
-    server.sql("DROP ROLE pgha_psql_aa, pgha_psql_bb")
-    assert "pgha_psql_aa" not in findings
-    assert ("pgha_psql_aa" in exempt, "pgha_psql_bb" in exempt) == (True, False)
+    pipe = subprocess.PIPE
+    with subprocess.Popen(words, cwd=ROOT, stdin=pipe, stdout=pipe, text=True) as process:
+        assert process.stdout
+        role = process.stdout.readline().strip()
+        findings = server.run("psql", "-XAt", "-v", "ON_ERROR_STOP=1", "postgres", stdin=script)
+        exempt = json.loads(server.sql(TemporaryRoles.query))
+    assert role not in findings
+    assert exempt == [role]
+
+
+@pytest.mark.parametrize("name", ["pgha_psql_aa", "pgha_put_back_aa"])
+def test_only_a_superuser_can_exempt_a_login_from_drift(server: Server, name: str) -> None:
+    tomorrow = server.sql("SELECT now() + '23 hours'")
+    server.sql(
+        "CREATE ROLE manager CREATEROLE; SET ROLE manager;"
+        f" CREATE ROLE {name} LOGIN VALID UNTIL '{tomorrow}'"
+    )
+    try:
+        assert name not in server.sql(TemporaryRoles.query)
+        with pytest.raises(AssertionError, match="permission denied to set parameter"):
+            server.sql(f"SET ROLE manager; ALTER ROLE {name} SET pgha.temporary = on")
+    finally:
+        server.sql(f"DROP ROLE {name}, manager")

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from pgha.model.errors import ClusterError
 from pgha.model.postgres.session import SINCE
-from pgha.model.sql import literal, name_of
+from pgha.model.sql import TEMPORARY_MARK, literal, name_of
 from pgha.operations.sessions.importing import address, catalog, obstacles, owners
 from pgha.operations.sessions.importing.catalog import Server
 from pgha.operations.sessions.importing.move import EXEMPTIONS, Side
@@ -118,6 +118,7 @@ def _confine(side: Side) -> None:
             owners.create_role(side, role, tables, "SUPERUSER BYPASSRLS VALID UNTIL '-infinity'"),
             *([] if is_old else [f"{alter} SET (password_required = false)"]),
             f"{alter} OWNER TO {role}; ALTER ROLE {role} NOSUPERUSER",
+            f"ALTER ROLE {role} SET {TEMPORARY_MARK}",
             *(f"ALTER ROLE {role} SET {name} = {literal(EXEMPTIONS[name])}" for name in limits),
         ]
     side.session.run(";".join(["BEGIN", *statements, "COMMIT"]))

@@ -15,7 +15,7 @@ from pgha.model.databases import ownership
 from pgha.model.errors import ClusterError
 from pgha.model.secrets.scram import verifier
 from pgha.model.settings.databases import RESERVED_ROLES
-from pgha.model.sql import literal, name_of
+from pgha.model.sql import TEMPORARY_MARK, literal, name_of
 from pgha.model.text import count, every, some
 from pgha.operations.preflight import history
 from pgha.operations.sessions.importing import (
@@ -202,7 +202,7 @@ def _subscribe_the_source(move: Move) -> None:
     exists = move.primary.session.value(f"SELECT to_regrole('{name}')")
     move.primary.session.run_secret(
         f"{'ALTER' if exists else 'CREATE'} ROLE {name} LOGIN REPLICATION"
-        f" PASSWORD '{verifier(password)}';"
+        f" PASSWORD '{verifier(password)}'; ALTER ROLE {name} SET {TEMPORARY_MARK};"
         f" GRANT pg_read_all_data TO {name};"  # to copy tables that are added later
         f" GRANT CONNECT ON DATABASE {name_of(move.copy.database)} TO {name}"
     )

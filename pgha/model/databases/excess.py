@@ -89,7 +89,7 @@ def find(
 
     + exempt: the roles that were deleted from the settings, and those of running commands
     """
-    exempt = {*exempt, *_of_imports(rights)}
+    superusers = {right["role"] for right in rights if right["privilege"] == "SUPERUSER"}
     given, active = {*_given(wanted)}, _active_roles(wanted, rights, exempt)
     ignored, databases = {"postgres", *absent(wanted.roles)}, present(wanted.databases)
     excess = []
@@ -98,7 +98,9 @@ def find(
         if role in ignored or (role, privilege, right["kind"], name, right["database"]) in given:
             continue
         if right["kind"] == "SCHEMA":
-            is_of_import = name.startswith(IMPORT_PREFIX) and name in exempt
+            # An import adds a schema to its source. Other roles could choose such a name, too.
+            is_trusted = privilege == "OWNER" and role in superusers
+            is_of_import = is_trusted and name.startswith(IMPORT_PREFIX)
             counts = right["database"] in databases and not is_of_import
         else:
             counts = right["kind"] != "DATABASE" or name in databases
@@ -134,18 +136,6 @@ def _given(wanted: Objects) -> Iterator[tuple[str, ...]]:
     for name, database in present(wanted.databases).items():
         for schema_name, schema in database.schemas.items():
             yield schema.owner, "OWNER", "SCHEMA", schema_name, name
-
-
-def _of_imports(rights: Collection[Right]) -> Iterator[str]:
-    """Yield the schema and the role that an import has added to its source.
-
-    Only a superuser's schema counts: other roles could choose such a name to hide access.
-    """
-    superusers = {right["role"] for right in rights if right["privilege"] == "SUPERUSER"}
-    for right in rights:
-        is_trusted = right["privilege"] == "OWNER" and right["role"] in superusers
-        if is_trusted and right["name"].startswith(IMPORT_PREFIX):
-            yield from (right["name"], f"{right['name']}_owner")
 
 
 def _active_roles(
