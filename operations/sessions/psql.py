@@ -32,7 +32,8 @@ LOCK_SECONDS = 2
 VALUES = {
     **GROUPS["limits"], **GROUPS["code"], **GROUPS["formats"], "client_min_messages": "error",
     "row_security": "off", "synchronous_commit": "on", "jit": "off", "TimeZone": "UTC",
-    "bytea_output": "hex",
+    "bytea_output": "hex", "debug_print_parse": "off", "debug_print_rewritten": "off",
+    "debug_print_plan": "off",
 }  # fmt: skip
 SETUP = rf"""
 \set VERBOSITY verbose
@@ -44,16 +45,25 @@ SET client_encoding = UTF8; SET search_path = pg_catalog;
 SELECT set_config(name, value, false) FROM pg_settings
 JOIN json_each_text({literal(json.dumps(VALUES))}) ON key = name WHERE context = 'user';
 """
-# Servers log the text of a statement, and show it in pg_stat_activity, but not its parameters. An
-# error would quote the statement in its context, so the handler raises the message alone.
-# pgaudit also logs nested statements. Only a superuser can prevent that.
+# Servers log statements and their parameters, but not the rows of a COPY. An error would quote the
+# statement in its context, so the handler raises the message alone. With the listed values, a
+# server would still record a nested statement.
 UNLOGGED = r"""
-SELECT FROM set_config('pgha.secret', convert_from(decode($1, 'hex'), 'UTF8'), false) \bind {} \g
-DO $$BEGIN
-BEGIN SET LOCAL pgaudit.log = none; EXCEPTION WHEN insufficient_privilege THEN END;
-EXECUTE current_setting('pgha.secret');
+BEGIN; CREATE TEMP TABLE pgha_secret (hex text) ON COMMIT DROP; COPY pg_temp.pgha_secret FROM STDIN;
+{}
+\.
+DO $$DECLARE loud record; BEGIN
+FOR loud IN SELECT name, setting, quiet FROM pg_settings JOIN (VALUES
+    ('pgaudit.log', '(?<!-)(ddl|all)(?!.*-(ddl|all))', 'none'),
+    ('pg_stat_statements.track', 'all', 'none'), ('log_min_messages', 'debug', 'warning')
+) AS recorders (name, pattern, quiet) USING (name) WHERE setting ~* pattern LOOP
+    BEGIN PERFORM set_config(loud.name, loud.quiet, true);
+    EXCEPTION WHEN insufficient_privilege THEN RAISE '% = % would record a password, and % cannot'
+        ' change this parameter', loud.name, loud.setting, current_user; END;
+END LOOP;
+EXECUTE (SELECT convert_from(decode(hex, 'hex'), 'UTF8') FROM pg_temp.pgha_secret);
 EXCEPTION WHEN OTHERS THEN RAISE '%', SQLERRM USING ERRCODE = SQLSTATE; END$$;
-RESET pgha.secret;
+COMMIT
 """
 
 

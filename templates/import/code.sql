@@ -56,13 +56,14 @@ WITH RECURSIVE parts (whole, class, id) AS (
     JOIN pg_proc p ON p.oid = call[1]::oid
     WHERE p.oid < 16384 AND (proacl IS NOT NULL OR proname ~ '_to_xml|^(ts_stat|ts_rewrite|set_config)$')
     -- The owner of a type can add a constraint without a lock on the table that is being filled.
-    UNION SELECT used.*, typowner FROM used JOIN pg_type t ON (t.tableoid, t.oid) = (class, id)
-    WHERE kind = 'copy' AND typtype IN ('d', 'c')
+    UNION SELECT holder, CASE kind WHEN 'r' THEN 'type' ELSE kind END, class, id, typowner
+    FROM used JOIN pg_type t ON (t.tableoid, t.oid) = (class, id) WHERE kind IN ('copy', 'r') AND typtype IN ('d', 'c')
     UNION SELECT 0, 'event', p.tableoid, p.oid, proowner FROM pg_event_trigger JOIN pg_proc p ON p.oid = evtfoid
     WHERE evtenabled <> 'D'
 )
--- The kind is that of the relation, "key" for a foreign key, "query" for a comparison, "copy", or "event" for
--- an event trigger. The last three have no holder.
+-- The kind is that of the relation, "key" for a foreign key, "type" for a type that can get code while a
+-- subscription runs, "query" for a comparison, "copy", or "event" for an event trigger.
+-- The last three have no holder.
 SELECT pg_describe_object(class, id, 0) AS name, rolname AS author, kind, holder AS relation,
     (SELECT rolname FROM pg_roles WHERE oid = holder AND kind NOT IN ('query', 'copy')) AS holder,
     ARRAY(SELECT format('%s.%I', attrelid::regclass, attname) FROM pg_attribute

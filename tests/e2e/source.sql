@@ -2,7 +2,7 @@
 -- :megabytes is its size.
 CREATE ROLE admin LOGIN REPLICATION CREATEDB CREATEROLE BYPASSRLS PASSWORD :'password'
     IN ROLE pg_signal_backend, pg_create_subscription;
-CREATE ROLE shop LOGIN PASSWORD :'shop_password' ROLE admin;
+CREATE ROLE shop LOGIN PASSWORD :'shop_password' ADMIN admin;
 CREATE ROLE readers;
 CREATE ROLE "Jane ""O'Neil"" \ :x" LOGIN CONNECTION LIMIT 3 IN ROLE readers;
 ALTER ROLE admin SET statement_timeout = '1s';

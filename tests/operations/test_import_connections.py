@@ -14,7 +14,7 @@ from pgha.model.errors import ClusterError
 from pgha.operations import run, sessions
 from pgha.operations.sessions.importing import actions, address, move, replication, schema, start
 from pgha.operations.sessions.importing.move import Move, Primary, State
-from pgha.operations.sessions.psql import Session, SessionError, Tools
+from pgha.operations.sessions.psql import SessionError, Tools
 from tests.support.clusters import cluster_with
 from tests.support.local_postgres import needs_postgres, running_server
 
@@ -79,7 +79,6 @@ def primary(servers, monkeypatch):
 
     monkeypatch.setattr(sessions, "start", start_here)
     monkeypatch.setattr(move, "SOCKET_DIR", str(target.home))
-    monkeypatch.setattr(Session, "run_secret", Session.run)  # it needs psql 16
     version = int((target.data / "PG_VERSION").read_text())
     cluster = cluster_with(postgresql_version=version, postgresql_port=target.port)
     yield Primary(cluster, Tools("node1", str(target.bin)))

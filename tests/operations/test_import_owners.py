@@ -10,6 +10,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.sql import name_of
 from pgha.operations.sessions.importing import (
     actions,
+    address,
     comparison,
     remainder,
     replication,
@@ -17,8 +18,9 @@ from pgha.operations.sessions.importing import (
     subscription,
     switch,
 )
+from pgha.operations.util.wait import within
 from tests.support import tripwires
-from tests.support.local_import import sides, sql
+from tests.support.local_import import log_of, sides, sql
 from tests.support.local_postgres import needs_postgres
 from tests.support.tripwires import OWNER, as_owner
 
@@ -94,7 +96,7 @@ def test_a_subscription_of_0_6_0_loses_the_rights_of_the_superuser(sides, monkey
     sides.plant()
     with monkeypatch.context() as patch:
         former = "ALTER SUBSCRIPTION {} SET (run_as_owner = true)"
-        patch.setattr(replication, "_confine", lambda s: s.session.run(former.format(s.name)))
+        patch.setattr(replication, "confine", lambda _, s: s.session.run(former.format(s.name)))
         assert sides.begin() == 0
     assert sides.fired()
     assert actions.resume(sides.primary, None) == 0
@@ -216,25 +218,58 @@ def test_a_query_in_a_constraint_is_code(sides):
     assert "constraint d_check" in refusal(lambda: sides.begin(is_dump=True))[0]
 
 
-def test_forced_policies_and_a_second_owner_need_the_override_only_for_code(sides):
-    sql(sides.source, f"{FORCED} CREATE TABLE own (id int PRIMARY KEY); INSERT INTO own VALUES (1)")
-    sql(sides.source, "ALTER TABLE tenants OWNER TO other")
+def test_forced_policies_and_a_second_owner_need_the_override(sides):
+    second = "CREATE TABLE second (id int PRIMARY KEY); ALTER TABLE second OWNER TO other"
+    sql(sides.source, "ALTER ROLE other LOGIN;" + as_owner(OWNER, FORCED))
+    assert sides.begin() == 0
+    for server in (sides.source, sides.target):
+        sql(server, second)
+    assert "any later code of other, as" in refusal(lambda: actions.resume(sides.primary, None))[1]
+    rights = "SELECT pg_has_role(subowner, 'other', 'MEMBER') FROM pg_subscription"
+    assert sql(sides.target, rights) == "f"
+    assert actions.finish(sides.primary, None, keeps=False) == 0
+    assert len(refusal(lambda: sides.begin(preview=True))) == 2
+    sides.options.anyway = "yes"
     assert sides.begin() == 0
     sides.require_equal()
-    unused = CHECKED.replace("TABLE items", "UNLOGGED TABLE cache").replace("fine", "unused")
-    unused += "CREATE TABLE t (id int PRIMARY KEY); CREATE STATISTICS s ON unused(id) FROM t"
-    for server in (sides.source, sides.target):
-        sql(server, as_owner(OWNER, CHECKED + unused))
-    (named,) = refusal(lambda: actions.resume(sides.primary, None))
-    assert "fine(integer)" in named
-    assert "as other and postgres" in named
 
 
-def test_a_way_back_as_the_user_of_the_import_needs_the_override_for_code(sides, capsys):
+def test_a_subscription_opens_no_other_table_with_row_security(sides):
+    private = "CREATE UNLOGGED TABLE mine (); ALTER TABLE mine ENABLE ROW LEVEL SECURITY;"
+    sql(sides.source, private + as_owner(OWNER, FORCED))
+    assert refusal(sides.begin) == [f"any later code of {OWNER}, as postgres"]
+
+
+def test_an_owners_domain_in_a_table_of_the_superuser_needs_the_override(sides):
+    sql(sides.source, as_owner(OWNER, "CREATE DOMAIN plain AS int"))
+    sql(sides.source, "CREATE TABLE mine (id plain PRIMARY KEY)")
+    assert refusal(sides.begin) == [f"type public.plain of {OWNER}, as postgres"]
+    assert sides.begin(is_dump=True) == 0
+
+
+@pytest.mark.parametrize("sides", [0], ids=["oldest"], indirect=True)
+def test_a_way_back_before_postgresql_16_needs_the_override_for_a_second_owner(sides):
+    if int((sides.source.data / "PG_VERSION").read_text()) >= 16:
+        pytest.skip("no older PostgreSQL is installed")
+    sql(sides.source, "CREATE TABLE mine (id int PRIMARY KEY)")
+    sql(sides.source, as_owner(OWNER, "CREATE TABLE items (id int PRIMARY KEY)"))
+    assert sides.begin() == 0
+    assert refusal(sides.switch) == [f"any later code of {OWNER}, as postgres"]
+    sides.options.anyway = "yes"
+    sides.switch()
+    role = "SELECT rolbypassrls, 'lc_monetary=C' = ANY (rolconfig) FROM pg_roles"
+    assert sql(sides.source, f"{role} WHERE rolname ~ '^pgha'") == "f|t"
+
+
+def create_admin(sides, attributes=""):
     sql(sides.source, f"""
-        CREATE ROLE admin LOGIN REPLICATION BYPASSRLS PASSWORD 'x'
-            IN ROLE {name_of(OWNER)}, pg_create_subscription;
-        {as_owner(OWNER, FORCED + CHECKED)}""")  # fmt: skip
+        CREATE ROLE admin LOGIN REPLICATION BYPASSRLS {attributes} PASSWORD 'x'
+            IN ROLE {name_of(OWNER)}, pg_create_subscription""")  # fmt: skip
+
+
+def test_a_way_back_as_the_user_of_the_import_needs_the_override(sides, capsys):
+    create_admin(sides, "CREATEROLE")
+    sql(sides.source, as_owner(OWNER, FORCED))
     assert sides.begin("admin") == 0
     assert "--no-way-back or --anyway" in capsys.readouterr().out
     assert refusal(sides.switch)[0].endswith("as admin")
@@ -242,6 +277,51 @@ def test_a_way_back_as_the_user_of_the_import_needs_the_override_for_code(sides,
     sides.switch()
     sql(sides.target, "INSERT INTO tenants VALUES (2)")
     sides.require_equal()
+
+
+@pytest.mark.parametrize("cause", ["policies", "parameter"])
+def test_code_that_is_added_later_cannot_become_the_user_of_the_import(sides, cause):
+    create_admin(sides, "CREATEROLE")
+    sql(sides.source, f"GRANT {name_of(OWNER)} TO admin WITH ADMIN OPTION")
+    sql(sides.source, as_owner(OWNER, FORCED))
+    if cause == "parameter":
+        sql(sides.source, "ALTER TABLE tenants NO FORCE ROW LEVEL SECURITY")
+        sql(sides.source, f"ALTER ROLE admin SET role = {name_of(OWNER)}")
+    assert sides.begin("admin") == 0
+    sides.switch()
+    sql(sides.source, as_owner(OWNER, """
+        CREATE FUNCTION late() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+            RAISE WARNING 'late code has admin: %', pg_has_role(session_user, 'admin', 'MEMBER');
+            RETURN NEW; END$$;
+        CREATE TRIGGER late BEFORE INSERT ON tenants FOR EACH ROW EXECUTE FUNCTION late();
+        ALTER TABLE tenants ENABLE REPLICA TRIGGER late"""))  # fmt: skip
+    sql(sides.target, "INSERT INTO tenants VALUES (2)")
+    assert within(lambda: "late code has" in log_of(sides.source), 60)
+    assert "late code has admin: f" in log_of(sides.source)
+    sql(sides.source, "DROP FUNCTION late CASCADE")
+    sides.switch(to_cluster=False)
+    sides.switch()
+    assert actions.finish(sides.primary, None, keeps=True) == 0
+    assert leftovers(sides.source) == ""
+
+
+def test_the_password_of_the_way_back_is_not_recorded_at_the_source(sides):
+    source = sides.source
+    create_admin(sides)
+    sql(source, as_owner(OWNER, CHECKED))
+    source.sql("ALTER SYSTEM SET shared_preload_libraries = pg_stat_statements")
+    source.crash()
+    source.sql("ALTER ROLE admin SET log_statement = 'all'")
+    source.sql("ALTER ROLE admin SET pg_stat_statements.track = 'all'")
+    assert sides.begin("admin") == 0
+    with pytest.raises(ClusterError, match="track = all would record a password"):
+        sides.switch()
+    source.sql("GRANT SET ON PARAMETER pg_stat_statements.track TO admin")
+    sides.switch()
+    password = address.parse(source.sql("SELECT subconninfo FROM pg_subscription"))["password"]
+    recorded = (source.home / "log").read_text()
+    recorded += source.sql("CREATE EXTENSION pg_stat_statements; TABLE pg_stat_statements")
+    assert (password in recorded, password.encode().hex() in recorded) == (False, False)
 
 
 def test_an_event_trigger_of_an_owner_needs_the_override(sides):

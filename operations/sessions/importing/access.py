@@ -11,6 +11,7 @@ from pgha.model.text import some
 from pgha.operations.sessions.importing import catalog
 from pgha.operations.sessions.importing.catalog import Protected, Role, Server
 from pgha.operations.sessions.importing.move import Move
+from pgha.operations.sessions.importing.owners import role_of
 from pgha.operations.sessions.importing.roles import CLOSED_GROUPS
 
 ATTRIBUTES = {"LOGIN", "BYPASSRLS", "CREATEDB", "CREATEROLE"}
@@ -28,7 +29,7 @@ def differences(move: Move) -> Iterator[str]:
     old = {role["name"]: role for role in catalog.roles(source_session, move.state.new_roles)}
     new = {role["name"]: role for role in catalog.roles(copy_session, old)}
     yield from _of_database(source, copy, {*old, *move.state.new_roles} - database.roles)
-    shared = {*source["roles"]} & {*copy["roles"]}
+    shared = {*source["roles"]} & {*copy["roles"]} - {role_of(move.state.name)}
     for name in sorted((old.keys() & new.keys()) - RESERVED_ROLES):
         is_new = name in move.state.new_roles
         yield from of_role(old[name], new[name], shared, settings.roles.get(name), is_new)

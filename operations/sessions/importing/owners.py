@@ -36,7 +36,8 @@ DECLARE name text := (
     SELECT oid::regclass::text FROM unnest({tables}) each JOIN pg_class ON oid = to_regclass(each)
     WHERE pg_get_userbyid(relowner) <> ALL ({strong})
     UNION ALL SELECT code.name FROM ({code}) code
-    WHERE NOT {anyway} AND holder = ANY ({strong}) AND author <> ALL ({trusted}) LIMIT 1);
+    WHERE NOT {anyway} AND holder = ANY ({strong}) AND author <> ALL ({trusted}) AND kind <> 'type'
+    LIMIT 1);
 BEGIN IF name IS NOT NULL THEN RAISE 'code in the database has changed % in the copy', name; END IF;
 END"""
 NO_CODE = """
@@ -45,6 +46,17 @@ DECLARE name text := (SELECT min(name) FROM ({code}) code WHERE kind = 'copy' AN
 BEGIN IF name IS NOT NULL THEN RAISE 'code in % would run with more rights than its owner has,'
     ' unless you accept that with --anyway', name; END IF;
 END"""
+CAN_CREATE_ROLE = """
+SELECT rolsuper OR rolcreaterole AND rolbypassrls AND {is_new} AND true = ALL (
+    SELECT pg_has_role(owner, 'MEMBER WITH ADMIN OPTION') FROM unnest({owners}) owner)
+FROM pg_roles WHERE rolname = current_user"""
+# BYPASSRLS also opens the tables that are not replicated.
+GAINED = """
+SELECT author, array_agg(rolname) AS roles FROM unnest({authors}) author, pg_roles r
+WHERE NOT pg_has_role(author, r.oid, 'MEMBER') AND (rolname = ANY ({rights}) OR {bypasses}
+    AND EXISTS (SELECT FROM pg_class WHERE relowner = r.oid AND relrowsecurity
+                AND has_schema_privilege(author, relnamespace, 'USAGE')))
+GROUP BY author"""
 
 
 def confined(entries: Sequence[Entry]) -> list[Entry]:
@@ -110,12 +122,16 @@ def create_role(side: Side, role: str, tables: Sequence[Relation], attributes: s
     strong = powerful(side.session)
     exists = side.session.value(f"SELECT to_regrole('{role}')")
     granted = {f"CONNECT ON DATABASE {name_of(side.database)}"}
-    aliases = {"pg_database_owner": catalog.server(side.session)["owner"]}  # it can have no members
-    granted |= {*map(name_of, {aliases.get(t.owner, t.owner) for t in tables} - strong)}
+    granted |= {*map(name_of, _owners(side, tables) - strong)}
     for table in tables:  # an owner may have revoked its own privileges
         granted |= {f"USAGE ON SCHEMA {name_of(table.schema)}", f"{WRITE} ON {table.sql}"}
     grants = "".join(f"GRANT {each} TO {role};" for each in sorted(granted))
     return f"{'ALTER' if exists else 'CREATE'} ROLE {role} LOGIN {attributes}; {grants}"
+
+
+def _owners(side: Side, tables: Sequence[Relation]) -> set[str]:
+    aliases = {"pg_database_owner": catalog.server(side.session)["owner"]}  # it can have no members
+    return {aliases.get(table.owner, table.owner) for table in tables}
 
 
 def role_of(name: str) -> str:
@@ -181,15 +197,19 @@ def require_safe(move: Move, side: Side, way_back: bool = False) -> None:
     + side: whose code the cluster runs: the source until its schema is copied
     + way_back: the source is about to subscribe
     """
-    appliers = _appliers(catalog.replicated_tables(side.session))
     creates = side is move.source
     strong = strong_in_copy(move) if creates else powerful(move.primary.session)
-    _refuse(_gains(_code(move, side), strong, appliers, creates) | at_source(move, way_back))
+    lines = _gains(_code(move, side), strong, creates) | at_source(move, way_back)
+    tables = catalog.replicated_tables(side.session)
+    if any(table.forces_policies for table in tables):
+        lines |= _later_gains(move, side, tables, role_of(side.name))
+    _refuse(lines)
 
 
 def require_restorable(move: Move) -> None:
     """Refuse code that would get more rights while the cluster creates the source's schema."""
-    _refuse(_gains(_code(move, move.source), strong_in_copy(move), set()) | _jobs(move))
+    found = [code for code in _code(move, move.source) if code["kind"] != "type"]
+    _refuse(_gains(found, strong_in_copy(move)) | _jobs(move))
 
 
 def _jobs(move: Move) -> set[str]:
@@ -205,7 +225,7 @@ def _jobs(move: Move) -> set[str]:
 def require_refreshable(move: Move, side: Side) -> None:
     """Refuse code that has come into a superuser's materialized view since the command began."""
     views = [code for code in _code(move, side) if code["kind"] == "m"]
-    _refuse(_gains(views, {*side.session.value(SUPERUSERS)}, set()))
+    _refuse(_gains(views, {*side.session.value(SUPERUSERS)}))
 
 
 def can_query_as_owners(move: Move) -> bool:
@@ -214,7 +234,8 @@ def can_query_as_owners(move: Move) -> bool:
         return False
     for side in (move.source, move.copy):
         superusers = side.session.value(SUPERUSERS)
-        if any(c["kind"] == "event" or c["holder"] in superusers for c in _code(move, side)):
+        found = [code for code in _code(move, side) if code["kind"] != "type"]
+        if any(code["kind"] == "event" or code["holder"] in superusers for code in found):
             return False
     return all(table.can_become_owner for table in catalog.relations(move.source.session))
 
@@ -246,9 +267,9 @@ def at_source(move: Move, way_back: bool) -> set[str]:
     user = server["user"]
     lines = {_line(c, {user}) for c in found if c["kind"] == "event" and user not in c["groups"]}
     if way_back:
-        appliers = _appliers(catalog.replicated_tables(source), is_old=server["version"] < 16)
-        appliers = {user} if appliers and user not in superusers else appliers
-        lines |= _gains(found, superusers, appliers, creates=False)
+        tables = catalog.replicated_tables(source)
+        lines |= _gains(found, superusers, creates=False)
+        lines |= _later_gains(move, move.source, tables, applier(move.source, tables))
     return lines
 
 
@@ -258,15 +279,48 @@ def _code(move: Move, side: Side) -> list[Code]:
     return [row for row in side.session.rows(catalog.query("code")) if row["author"] not in trusted]
 
 
-def _appliers(tables: Sequence[Relation], is_old: bool = False) -> set[str]:
-    """Return whose rights a subscription has, if it cannot change to the owner of each table."""
-    can_change = not (is_old or any(table.forces_policies for table in tables))
-    return set() if can_change else {table.owner for table in tables}
+def own_roles(server: Server) -> set[str]:
+    """Return the user's own values of the parameter `role`, which override that of the database."""
+    own = (setting for role, _, setting in server["parameters"] if role == server["user"])
+    return {setting.removeprefix("role=") for setting in own if setting.startswith("role=")}
 
 
-def _gains(
-    found: Sequence[Code], strong: set[str], appliers: set[str], creates: bool = True
-) -> set[str]:
+def applier(side: Side, tables: Sequence[Relation]) -> str:
+    """Return the one role as which a subscription runs, or "" if it changes to each table's owner.
+
+    That change needs PostgreSQL 16 and no forced policies. An owner can undo it if the worker has
+    started as that owner, by the parameter `role`.
+    """
+    server = catalog.server(side.session)
+    is_new, is_forced = server["version"] >= 16, any(table.forces_policies for table in tables)
+    if is_new and not is_forced and own_roles(server) <= {"none"}:
+        return ""
+    query = CAN_CREATE_ROLE.format(is_new=is_new, owners=array(_owners(side, tables)))
+    return role_of(side.name) if side.session.value(query) else server["user"]
+
+
+def require_confined(move: Move, side: Side, tables: Sequence[Relation], role: str) -> None:
+    """Refuse to run a subscription as a role that has more rights than one of the owners."""
+    lines = _later_gains(move, side, tables, role)
+    if lines and not guards.is_overridden():  # `require_safe` prints the warning
+        _refuse(lines)
+
+
+def _later_gains(move: Move, side: Side, tables: Sequence[Relation], role: str) -> set[str]:
+    """Return a line for each owner that could add code, and get more rights from this `applier`."""
+    if not role:
+        return set()
+    owners = _owners(side, tables)
+    query = GAINED.format(
+        authors=array(owners - {*move.source.session.value(SUPERUSERS)}),
+        rights=array(owners if role == role_of(side.name) else [role]),
+        bypasses=any(table.has_row_security for table in tables),
+    )
+    rows = side.session.rows(query)
+    return {_line({"name": "any later code", **row}, row["roles"]) for row in rows}
+
+
+def _gains(found: Sequence[Code], strong: set[str], creates: bool = True) -> set[str]:
     """Return a line for the code in relations that would get the rights of other roles.
 
     + creates: foreign keys are created, which runs code of another table as their owner
@@ -276,9 +330,8 @@ def _gains(
         holder, kind = code["holder"], code["kind"]
         if kind in ("event", "query", "copy") or (kind == "key" and not creates):
             continue
-        runners = {"key": {holder}, "m": set()}.get(kind, appliers)
-        if gained := ({holder} & strong) | (runners - {*code["groups"]}):
-            lines.add(_line(code, gained))
+        if holder in strong or (kind == "key" and holder not in code["groups"]):
+            lines.add(_line(code, {holder}))
     return lines
 
 

@@ -7,8 +7,7 @@ from pgha.model.errors import ClusterError
 from pgha.model.postgres.session import SINCE
 from pgha.model.sql import TEMPORARY_MARK, literal, name_of
 from pgha.operations.sessions.importing import address, catalog, obstacles, owners
-from pgha.operations.sessions.importing.catalog import Server
-from pgha.operations.sessions.importing.move import EXEMPTIONS, Side
+from pgha.operations.sessions.importing.move import EXEMPTIONS, Move, Side
 from pgha.operations.sessions.psql import Session
 from pgha.operations.util.wait import within
 
@@ -94,32 +93,42 @@ def is_subscribed(side: Side) -> bool:
     return bool(side.session.value(query))
 
 
-def _confine(side: Side) -> None:
-    """Let the subscription apply changes with the rights of the tables' owners.
+def confine(move: Move, side: Side) -> None:
+    """Let the subscription apply changes with the rights of the tables' owners, or refuse.
 
-    It changes to the owner of each table, unless PostgreSQL is older than 16, or policies apply to
-    that owner. Then it runs as its own owner, so a superuser gives it to a role with fewer rights.
+    If it cannot change to the owner of each table, it runs as its own owner. That becomes a role
+    with no other rights, if the user can create one.
     """
     server, tables = catalog.server(side.session), catalog.replicated_tables(side.session)
-    is_old, role = server["version"] < 16, owners.role_of(side.name)
-    can_change = not (is_old or any(table.forces_policies for table in tables))
+    is_old, role = server["version"] < 16, owners.applier(side, tables)
+    owners.require_confined(move, side, tables, role)
     alter = f"ALTER SUBSCRIPTION {side.name}"
-    statements = [] if is_old else [f"{alter} SET (run_as_owner = {not can_change})"]
-    if can_change:
+    statements = [] if is_old else [f"{alter} SET (run_as_owner = {bool(role)})"]
+    if not role:
         statements.append(f"{alter} OWNER TO CURRENT_USER")
         # With the database's parameter `role`, it would start as an owner, who can undo that.
-        if not _own_roles(server):
+        if not owners.own_roles(server):
             statements.append(f"{_alter_user(side)} SET role = none")
-    elif server["user"] in side.session.value(owners.SUPERUSERS):
-        limits = [name for name in EXEMPTIONS if server["version"] >= SINCE.get(name, 0)]
+    elif role != server["user"]:
+        bypass = "BYPASSRLS" if any(table.has_row_security for table in tables) else "NOBYPASSRLS"
+        # An owner's code can give the role a password, but cannot make that valid.
+        statements.append(
+            owners.create_role(side, role, tables, f"{bypass} VALID UNTIL '-infinity'")
+        )
+        give = f"{alter} OWNER TO {role}"
+        if is_old:  # only a superuser can get a subscription
+            statements += [f"ALTER ROLE {role} SUPERUSER", give, f"ALTER ROLE {role} NOSUPERUSER"]
+        elif server["user"] in side.session.value(owners.SUPERUSERS):
+            statements += [f"{alter} SET (password_required = false)", give]
+        else:
+            statements += [f"GRANT {role} TO CURRENT_USER WITH INHERIT TRUE, SET TRUE", give]
+        if server["user"] in side.session.value(owners.SUPERUSERS):
+            statements.append(f"ALTER ROLE {role} SET {TEMPORARY_MARK}")
+        parameters = {**EXEMPTIONS, "lc_monetary": "C"}  # as the other side writes
         statements += [
-            # Before PostgreSQL 16, only a superuser can get a subscription.
-            # An owner's code can give the role a password, but cannot make that valid.
-            owners.create_role(side, role, tables, "SUPERUSER BYPASSRLS VALID UNTIL '-infinity'"),
-            *([] if is_old else [f"{alter} SET (password_required = false)"]),
-            f"{alter} OWNER TO {role}; ALTER ROLE {role} NOSUPERUSER",
-            f"ALTER ROLE {role} SET {TEMPORARY_MARK}",
-            *(f"ALTER ROLE {role} SET {name} = {literal(EXEMPTIONS[name])}" for name in limits),
+            f"ALTER ROLE {role} SET {name} = {literal(value)}"
+            for name, value in parameters.items()
+            if server["version"] >= SINCE.get(name, 0)
         ]
     side.session.run(";".join(["BEGIN", *statements, "COMMIT"]))
 
@@ -127,14 +136,8 @@ def _confine(side: Side) -> None:
 def unconfine(side: Side) -> None:
     """Remove what the subscription has needed."""
     owners.drop_role(side.session, owners.role_of(side.name))
-    if "role=none" in _own_roles(catalog.server(side.session)):
+    if "none" in owners.own_roles(catalog.server(side.session)):
         side.session.run(f"{_alter_user(side)} RESET role")
-
-
-def _own_roles(server: Server) -> list[str]:
-    """Return the user's own values of the parameter `role`, which override that of the database."""
-    own = (setting for role, _, setting in server["parameters"] if role == server["user"])
-    return [setting for setting in own if setting.startswith("role=")]
 
 
 def _alter_user(side: Side) -> str:
@@ -142,7 +145,6 @@ def _alter_user(side: Side) -> str:
 
 
 def enable(side: Side) -> None:
-    _confine(side)
     side.session.run(f"ALTER SUBSCRIPTION {side.name} ENABLE")
 
 

@@ -51,6 +51,7 @@ def settle(move: Move) -> None:
     replication.unsubscribe(move.writer)
     fence.reopen(move.writer)
     if move.is_replicating and replication.is_subscribed(move.follower):
+        replication.confine(move, move.follower)
         replication.enable(move.follower)
     replication.unpublish(move.follower)
     owners.drop_role(move.copy.session, owners.filler_of(move.state.name))
@@ -160,6 +161,7 @@ def _prepare(move: Move, both: Comparison, way_back: bool, without: Sequence[str
             replication.publish(new)
             if new is move.copy:
                 _subscribe_the_source(move)
+                replication.confine(move, old)  # now, while a failure still prevents the switch
             else:
                 replication.subscribe(old, move.state.source, copies=False)
     if new is move.copy and (owner := start.heir_of_postgres(move)):  # for migrations since then
