@@ -55,7 +55,9 @@ def collect(node: Node | None) -> None:
         _parameters[node.name] = comparable(node, parameters)
     if node and node.is_postgres and not node.host.is_dedicated:
         is_replica = databases.is_replica(node)
-        if is_replica is not None:
+        if is_replica is None:
+            differences.append("could not compare roles and databases: run `pgha check`")
+        else:
             _members.append((is_replica, node))
     _differences[host.name] = [*dict.fromkeys(differences)]
     if _differences.keys() >= {each.name for each in inventory.get_active_hosts()}:

@@ -399,6 +399,11 @@ def test_drift_names_what_a_deploy_would_change(script: Script) -> None:
     assert re.search(r"@fake/haproxy +Configure HAProxy", run.output)
 
 
+def test_drift_names_a_member_whose_postgresql_does_not_answer(script: Script) -> None:
+    run = script("day2/drift.py", {"faults": {"node1": ["no session"]}})
+    assert re.findall(r"(\S+) +could not compare roles", run.output) == ["@fake/node1"]
+
+
 @pytest.mark.parametrize(
     ("path", "key"),
     [("day2/client_certificate.py", "app.key"), ("day2/export_monitoring.py", "prometheus/*.key")],

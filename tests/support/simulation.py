@@ -136,9 +136,9 @@ class Simulation:
     marks: dict[str, str] = field(default_factory=dict)
     moved: dict[str, list[str]] = field(default_factory=dict)
 
-    def lacks(self, _host: str, _fact: Any) -> bool:
-        """Return whether a host does not have what a fact reads yet."""
-        return False
+    def lacks(self, host: str, fact: Any) -> bool:
+        """Return whether a fact finds nothing on a host."""
+        return fact.__name__ == "ServerObjects" and self.has(host, "no session")
 
     def has(self, host: str, fault: str) -> bool:
         return fault in self.faults.get(host.removeprefix(PREFIX), ())
