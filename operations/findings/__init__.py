@@ -113,7 +113,9 @@ def _declared(cluster: Cluster) -> dict[str, Any]:
     }
     return {
         "roles": sorted({*logins, "replicator", "rewind_user", "pgbouncer"}),
-        "expiring": [name for name, role in roles.items() if role.expires],
+        "expiring": {
+            name: f"{role.valid_until}+00" for name, role in roles.items() if role.expires
+        },
         "databases": {
             name: sorted(database.roles & logins)
             for name, database in databases.items()

@@ -1,6 +1,7 @@
 """The encoding and locale of a database and the expiry of a role, also on a real PostgreSQL."""
 
 import json
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -11,6 +12,7 @@ from pgha.model.databases import changes, locales
 from pgha.model.deploy import record
 from pgha.model.errors import ClusterError
 from pgha.model.settings.databases import Objects
+from pgha.operations.findings import _declared
 from pgha.operations.postgresql.databases import _keep_locks, _script
 from pgha.operations.util import files
 from tests.support.clusters import SECRETS, cluster_with
@@ -32,6 +34,12 @@ def server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
 
 def state(server: Server) -> Any:
     return read(ServerObjects(), psql=f"{server.bin}/psql", port=server.port, schemas={})
+
+
+def findings(server: Server, check: str, roles: dict[str, Any], database: str = "postgres") -> str:
+    declared = _declared(cluster_with(postgresql_roles={"app": {}, **roles})) | {"databases": {}}
+    script = files.render(f"findings/{check}.sql.j2")
+    return server.sql(f"\\set declared '{json.dumps(declared)}'\n{script}", database=database)
 
 
 def deploy(server: Server, wanted: Objects, applied: Objects = NOTHING) -> None:
@@ -121,13 +129,47 @@ def test_a_planned_expiry_is_announced_and_then_fails_no_check(server: Server) -
         " CREATE ROLE planned LOGIN VALID UNTIL '2001-01-01';"
         " CREATE ROLE sudden LOGIN VALID UNTIL '2001-01-01'"
     )
-    roles = ["planned", "soon", "sudden"]
-    declared = json.dumps({"roles": roles, "expiring": roles[:2], "databases": {}})
-    output = server.sql(f"\\set declared '{declared}'\n{files.render('findings/logins.sql.j2')}")
-    sudden, soon = output.splitlines()
+    soon_day = server.sql("SELECT current_date + 3")
+    roles = {"planned": {"expires": "2001-01-01"}, "soon": {"expires": soon_day}, "sudden": {}}
+    sudden, soon = findings(server, "logins", roles).splitlines()
     assert sudden.startswith("login|failed|role sudden")
     assert soon.startswith("login|warning|role soon")
     assert soon.endswith('change "expires" in postgresql_roles.|')
+
+
+@needs_postgres
+def test_an_expiry_before_the_planned_day_fails_the_check(server: Server) -> None:
+    server.sql("CREATE ROLE bob LOGIN VALID UNTIL '2001-01-01'")
+    roles = {"bob": {"expires": "2999-06-30"}}
+    finding = findings(server, "logins", roles)
+    assert finding.startswith("login|failed|role bob")
+    server.sql(finding.rpartition("|")[2])
+    assert state(server)["roles"]["bob"]["expires"] == "2999-06-30 00:00:00"
+    assert findings(server, "logins", roles) == ""
+
+
+@needs_postgres
+@pytest.mark.parametrize(
+    ("check", "outdate"),
+    [
+        ("configuration", "UPDATE pg_database SET datcollversion = '1' WHERE datname = 'a b'"),
+        ("tables", "UPDATE pg_collation SET collversion = '1' WHERE collname = 'own'"),
+    ],
+)
+def test_the_repair_of_a_collation_names_its_database(
+    server: Server, check: str, outdate: str
+) -> None:
+    server.sql("""CREATE DATABASE "a b" TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv'""")
+    table = (
+        "CREATE COLLATION own (provider = icu, locale = de); CREATE TABLE t (a text COLLATE own)"
+    )
+    server.sql(f"{table}; {outdate}", database="a b")
+    repair = re.search(r"REINDEX .*\n.*", findings(server, check, {}, "a b"))
+    assert repair
+    server.sql(repair[0], database="a b")
+    assert "REINDEX" not in findings(server, check, {}, "a b")
+    with pytest.raises(AssertionError, match="can only reindex the currently open database"):
+        server.sql(repair[0])
 
 
 @pytest.mark.parametrize(
