@@ -53,7 +53,7 @@ def summary(reports: Mapping[str, Report], selects: Callable[[Finding], bool]) -
 def _session(finding: Finding) -> str:
     """Return how to run the statement of a finding on the primary."""
     if not finding.database:
-        return "with `pgha psql`"
+        return "with `pgha psql --superuser`"  # also in a database that the advice names
     if finding.kind in FOR_SUPERUSER:
         return f"with `pgha psql --superuser {dbname(finding.database)}`"
     psql = f"`pgha psql {dbname(finding.database)}`"

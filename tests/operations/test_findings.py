@@ -44,6 +44,11 @@ def test_a_hint_names_the_owner_or_a_database_that_no_shell_interprets() -> None
     assert "`pgha psql --superuser postgresql:" in tables(odd._replace(kind="integrity")).hint
 
 
+def test_a_statement_of_the_server_is_for_the_superuser_in_any_database() -> None:
+    prepared = finding("t")._replace(advice="In the database app", database="")
+    assert tables(prepared).hint.startswith("In the database app, with `pgha psql --superuser`:")
+
+
 def test_a_name_does_not_control_the_terminal_and_a_statement_is_not_wrapped() -> None:
     name = "long " * 30
     text = "\n".join(report.table([("tables", tables(finding("\x1b[2J"), finding(name)))], 80))
