@@ -160,8 +160,9 @@ def _backlog_limit_mib(cluster: Cluster) -> int:
     # Without a repository host, replicas keep all WAL that is not archived.
     if len(cluster.promotable_members) == 1 or not cluster.has_repository_host:
         return limit
-    kept = patroni_config.parameters(cluster)["wal_keep_size"]
-    return min(limit, sizing.kilobytes(kept, 1024) >> 10)
+    kept = sizing.kilobytes(patroni_config.parameters(cluster)["wal_keep_size"], 1024) >> 10
+    # Patroni replaces a value below 16 MB with its own default.
+    return min(limit, kept if kept >= 16 else patroni_config.LEAST_KEPT_WAL_MIB)
 
 
 def _backlog_problems(cluster: Cluster, name: str, backlog: ArchiveBacklog) -> list[str]:

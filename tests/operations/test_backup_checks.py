@@ -52,6 +52,7 @@ def test_only_a_member_with_a_problem_is_faulty(cluster: Cluster) -> None:
     ("settings", "limit"),
     [
         ({"postgresql_parameters": {"max_wal_size": "256MB"}}, 256),
+        ({"postgresql_parameters": {"wal_keep_size": 0}}, 128),
         ({"verify_max_archive_backlog_mib": 4096}, 512),
         ({"verify_max_archive_backlog_mib": 900, "postgresql_parameters": KEEP_MORE}, 900),
     ],
