@@ -133,7 +133,7 @@ CHECKS = (
     Check("certificates", "", "all", tls.collect_certificates, tls.certificates),
     Check("company_tls", "", "all", tls.collect_company, tls.company_certificate, is_optional=True),
     Check("restarts", "", "all", hosts.collect_restarts, hosts.restarts),
-    Check("versions", "", "all", hosts.collect_versions, hosts.versions),
+    Check("versions", "", "all", hosts.collect_versions, hosts.versions, is_advisory=True),
 )  # fmt: skip
 PORTS = ("writes", "pooled_writes", "reads", "reports")
 HAPROXY_CHECKS = 4  # it needs at most this many to find a member

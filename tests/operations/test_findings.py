@@ -63,8 +63,9 @@ def test_what_could_not_be_checked_does_not_pass() -> None:
     assert applications.locks(CLUSTER, {"node1": crashed}) is None
 
 
-def test_a_finding_does_not_fail_an_upgrade() -> None:
-    results = [(name, CheckResult("failed", "bad")) for name in ("locks", "etcd")]
+@pytest.mark.parametrize("advisory", ["locks", "versions"])
+def test_a_finding_does_not_fail_an_upgrade(advisory: str) -> None:
+    results = [(name, CheckResult("failed", "bad")) for name in (advisory, "etcd")]
     assert [each.status for _, each in report.as_advice(results, CHECKS)] == ["warning", "failed"]
 
 
