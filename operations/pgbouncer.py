@@ -21,7 +21,7 @@ from pgha.model.settings.databases import READS
 from pgha.model.sql import name_of
 from pgha.model.systems.versions import Feature
 from pgha.model.tls import ServiceIdentity
-from pgha.operations import Commands, operation, packages, postgresql
+from pgha.operations import Commands, operation, packages, postgresql, run
 from pgha.operations.packages import updates
 from pgha.operations.util import files, services
 from pgha.operations.util.files import File
@@ -81,11 +81,16 @@ ACCESS = (
 )
 
 fixes = per_run(dict[str, str])
-"""By host, the version that this deploy installs, since the present one lets clients swap roles."""
+"""By host, the version with the fix for CVE-2026-145683 that this deploy installs."""
 
 
 def plan_fix(node: Node) -> None:
-    """Look for that version in the package lists that this host has. A user's own hold remains."""
+    """Look for the fix in this host's package lists. A package that the user holds is kept."""
+    # A failed download must not stop a restore, a repair, or another task that includes a deploy.
+    options = run.options()
+    is_repair = options.bootstrap or options.replaced_hosts or options.new_data
+    if is_repair or run.task().name not in ("deploy", "drift"):
+        return
     if packages.supports(node, Feature.SEPARATE_CLIENTS):
         return
     family = node.platform.family

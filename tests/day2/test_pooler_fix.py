@@ -30,6 +30,9 @@ def test_a_deploy_announces_and_installs_the_fix(secrets_file, tmp_path):
         ({"pgbouncer": "1.26.2-1"}, {}),
         ({"held": ["pgbouncer"]}, {}),
         ({}, {"phases": "packages"}),  # PgBouncer would not restart
+        ({}, {"bootstrap": "empty"}),  # the first step of a restore
+        ({}, {"new_data": "@fake/node3"}),
+        ({}, {"replaced_hosts": "@fake/node3"}),
     ],
 )
 def test_other_deploys_keep_the_package(secrets_file, state, options):
@@ -39,3 +42,12 @@ def test_other_deploys_keep_the_package(secrets_file, state, options):
     assert run.code == 0, run.output
     assert POOLER_FIX not in run.output
     assert "Install updates" not in run.output
+
+
+@pytest.mark.parametrize(
+    ("script", "has_fix"), [("day2/rotate_passwords.py", False), ("day2/drift.py", True)]
+)
+def test_a_rotation_keeps_the_package_and_drift_reports_it(secrets_file, script, has_fix):
+    run = simulate(script, "--dry", secrets=secrets_file, **VULNERABLE)
+    assert "This deploy of cluster" in run.output
+    assert (POOLER_FIX in run.output) == has_fix
