@@ -7,6 +7,7 @@ from contextlib import contextmanager
 import psycopg
 import pytest
 
+from pgha.model.systems.versions import Feature
 from tests.e2e.support import deadlines, states
 from tests.e2e.support import testbed as bed
 from tests.e2e.support.sampling import sample
@@ -53,7 +54,9 @@ def pooled_reads() -> Iterator[list[str]]:
 def test_from_debians_packages_to_those_of_pgdg() -> None:
     change_settings(packages_source="pgdg")
     bed.deploy()
-    assert "pgbouncer 1.26" in pgha("check"), "PGDG does not mark it as a security update"
+    offered = bed.on("node1", "apt-cache policy pgbouncer | awk '/Candidate:/ { print $2 }'")
+    checks = pgha("check", status=1 if Feature.SEPARATE_CLIENTS.is_in(offered) else 0)
+    assert "pgbouncer 1.26" in checks, "PGDG does not mark it as a security update"
     before = started("node1", "patroni")
     preview = pgha("upgrade", "--preview")
     assert " 4.0.7" in preview
