@@ -32,6 +32,7 @@ SETTINGS = {
 }  # fmt: skip
 WANTED, NOTHING = databases.parse(SETTINGS), Objects({}, {})
 ORDER = "SET ROLE app; INSERT INTO sales.orders DEFAULT VALUES"
+FORCED = "ALTER TABLE sales.orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"
 PASSWORD = "SELECT rolpassword FROM pg_authid WHERE rolname = '{}'"
 MOVER = ["LOGIN", "SUPERUSER"]
 
@@ -117,11 +118,14 @@ def test_the_name_of_a_running_import_hides_nothing_from_drift(clusters):
 
 
 def test_the_role_of_a_confined_subscription_is_no_drift(clusters):
-    forced = "ALTER TABLE sales.orders ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"
-    sql(clusters.source, forced)
+    sql(clusters.source, FORCED)
     assert clusters.begin("mover") == 0
     assert [role.endswith("_owner") for role in ask(clusters.target, TemporaryRoles)] == [True]
     assert drift(clusters.target) == []
+    owner = "SELECT subowner FROM pg_subscription"  # with another one, its copies would start again
+    before = clusters.target.sql(owner)
+    assert actions.resume(clusters.primary, None) == 0
+    assert clusters.target.sql(owner) == before
 
 
 def test_only_a_role_that_waits_for_its_password_gets_that_of_the_source(clusters):
@@ -188,3 +192,28 @@ def test_the_way_back_is_saved_after_the_replicas_of_the_source_have_all_rows(
         state = pool.submit(state_while_waiting)
         clusters.switch(to_cluster=False)
     assert state.result() == "true"
+
+
+@pytest.mark.parametrize(("side", "suffix"), [("target", ""), ("source", "_owner")])
+def test_a_role_that_has_taken_a_name_of_the_import_gets_no_rights(clusters, side, suffix):
+    sql(clusters.source, FORCED)
+    assert clusters.begin("mover") == 0
+    server = getattr(clusters, side)
+    name = clusters.target.sql(f"SELECT state->>'name' FROM {TABLE}") + suffix
+    server.sql(f"CREATE ROLE manager CREATEROLE; SET ROLE manager; CREATE ROLE {name}")
+    clusters.switch()
+    assert server.sql(f"SELECT pg_has_role('manager', '{name}', 'MEMBER')") == "f"
+    sql(clusters.target, "INSERT INTO sales.orders DEFAULT VALUES")
+    clusters.require_equal()
+
+
+def test_the_way_back_of_0_6_0_is_no_drift_and_continues(clusters):
+    assert clusters.begin("mover") == 0
+    clusters.switch()
+    name = clusters.target.sql(f"SELECT state->>'name' FROM {TABLE}")
+    clusters.target.sql(f"ALTER ROLE {name} RESET ALL")  # that release has set no mark
+    assert drift(clusters.target) == []
+    clusters.switch(to_cluster=False)
+    clusters.switch()
+    sql(clusters.target, ORDER)
+    clusters.require_equal()

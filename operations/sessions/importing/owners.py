@@ -117,16 +117,14 @@ def no_code(move: Move, tables: Sequence[Relation]) -> str:
     return f"DO {literal(body)}"
 
 
-def create_role(side: Side, role: str, tables: Sequence[Relation], attributes: str) -> str:
-    """Return the SQL for a role of this import that can fill tables, with their owners' rights."""
+def grants(side: Side, role: str, tables: Sequence[Relation]) -> str:
+    """Return the SQL that lets a role of this import fill tables, with their owners' rights."""
     strong = powerful(side.session)
-    exists = side.session.value(f"SELECT to_regrole('{role}')")
     granted = {f"CONNECT ON DATABASE {name_of(side.database)}"}
     granted |= {*map(name_of, _owners(side, tables) - strong)}
     for table in tables:  # an owner may have revoked its own privileges
         granted |= {f"USAGE ON SCHEMA {name_of(table.schema)}", f"{WRITE} ON {table.sql}"}
-    grants = "".join(f"GRANT {each} TO {role};" for each in sorted(granted))
-    return f"{'ALTER' if exists else 'CREATE'} ROLE {role} LOGIN {attributes}; {grants}"
+    return ";".join(f"GRANT {each} TO {role}" for each in sorted(granted))
 
 
 def _owners(side: Side, tables: Sequence[Relation]) -> set[str]:
@@ -146,8 +144,8 @@ def create_filler(side: Side, tables: Sequence[Relation], attributes: str = "") 
     """Create a login with the rights of an owner, which may have no password. Return its own."""
     role, password = filler_of(side.name), secrets.token_hex()
     drop_role(side.session, role)
-    attributes += f" PASSWORD '{verifier(password)}'"
-    side.session.run_secret(create_role(side, role, tables, attributes))
+    create = f"CREATE ROLE {role} LOGIN {attributes} PASSWORD '{verifier(password)}'"
+    side.session.run_secret(f"{create}; {grants(side, role, tables)}")
     return password
 
 

@@ -1,18 +1,22 @@
 """Logical replication from one side to the other. Each function can be repeated."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from pgha.model.errors import ClusterError
 from pgha.model.postgres.session import SINCE
 from pgha.model.sql import TEMPORARY_MARK, literal, name_of
 from pgha.operations.sessions.importing import address, catalog, obstacles, owners
+from pgha.operations.sessions.importing.catalog import Relation, Server
 from pgha.operations.sessions.importing.move import EXEMPTIONS, Move, Side
 from pgha.operations.sessions.psql import Session
 from pgha.operations.util.wait import within
 
 # A commit that flushes the WAL before it, and that no subscriber receives: it changes no table.
 MARK = "SELECT to_jsonb(pg_current_wal_insert_lsn()) FROM lo_unlink(lo_create(0))"
+OWNER = """
+SELECT pg_get_userbyid(subowner) FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
+WHERE subname = '{}' AND datname = current_database()"""
 RELEASED_SECONDS = 60
 
 
@@ -110,27 +114,47 @@ def confine(move: Move, side: Side) -> None:
         if not owners.own_roles(server):
             statements.append(f"{_alter_user(side)} SET role = none")
     elif role != server["user"]:
-        bypass = "BYPASSRLS" if any(table.has_row_security for table in tables) else "NOBYPASSRLS"
-        # An owner's code can give the role a password, but cannot make that valid.
-        statements.append(
-            owners.create_role(side, role, tables, f"{bypass} VALID UNTIL '-infinity'")
-        )
-        give = f"{alter} OWNER TO {role}"
-        if is_old:  # only a superuser can get a subscription
-            statements += [f"ALTER ROLE {role} SUPERUSER", give, f"ALTER ROLE {role} NOSUPERUSER"]
-        elif server["user"] in side.session.value(owners.SUPERUSERS):
-            statements += [f"{alter} SET (password_required = false)", give]
-        else:
-            statements += [f"GRANT {role} TO CURRENT_USER WITH INHERIT TRUE, SET TRUE", give]
-        if server["user"] in side.session.value(owners.SUPERUSERS):
-            statements.append(f"ALTER ROLE {role} SET {TEMPORARY_MARK}")
-        parameters = {**EXEMPTIONS, "lc_monetary": "C"}  # as the other side writes
-        statements += [
-            f"ALTER ROLE {role} SET {name} = {literal(value)}"
-            for name, value in parameters.items()
-            if server["version"] >= SINCE.get(name, 0)
-        ]
+        statements += _prepare_role(side, role, tables, server)
+        statements += _give_subscription(side, role, server)
     side.session.run(";".join(["BEGIN", *statements, "COMMIT"]))
+
+
+def _prepare_role(side: Side, role: str, tables: Sequence[Relation], server: Server) -> list[str]:
+    """Return the statements for a role with the rights of the tables' owners.
+
+    An existing role is dropped at once, unless it owns the subscription. Any role with CREATEROLE
+    could have created it, and would keep ADMIN OPTION on it.
+    """
+    statements = []
+    if side.session.value(OWNER.format(side.name)) != role:
+        owners.drop_role(side.session, role)
+        statements.append(f"CREATE ROLE {role}")
+    bypass = "BYPASSRLS" if any(table.has_row_security for table in tables) else "NOBYPASSRLS"
+    # An owner's code can give the role a password, but cannot make that valid.
+    statements.append(f"ALTER ROLE {role} LOGIN {bypass} VALID UNTIL '-infinity'")
+    statements.append(owners.grants(side, role, tables))
+    if _is_superuser(side):
+        statements.append(f"ALTER ROLE {role} SET {TEMPORARY_MARK}")
+    parameters = {**EXEMPTIONS, "lc_monetary": "C"}  # as the other side writes
+    for name, value in parameters.items():
+        if server["version"] >= SINCE.get(name, 0):
+            statements.append(f"ALTER ROLE {role} SET {name} = {literal(value)}")
+    return statements
+
+
+def _give_subscription(side: Side, role: str, server: Server) -> list[str]:
+    """Return the statements that make an ordinary role the owner of the subscription."""
+    alter = f"ALTER SUBSCRIPTION {side.name}"
+    give = f"{alter} OWNER TO {role}"
+    if server["version"] < 16:  # only a superuser can get a subscription
+        return [f"ALTER ROLE {role} SUPERUSER", give, f"ALTER ROLE {role} NOSUPERUSER"]
+    if _is_superuser(side):
+        return [f"{alter} SET (password_required = false)", give]
+    return [f"GRANT {role} TO CURRENT_USER WITH INHERIT TRUE, SET TRUE", give]
+
+
+def _is_superuser(side: Side) -> bool:
+    return bool(side.session.value("SELECT rolsuper FROM pg_roles WHERE rolname = current_user"))
 
 
 def unconfine(side: Side) -> None:

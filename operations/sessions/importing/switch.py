@@ -201,10 +201,11 @@ def _prepare(move: Move, both: Comparison, way_back: bool, without: Sequence[str
 def _subscribe_the_source(move: Move) -> None:
     """Let the source log in through HAProxy, as a role of this import with a new password."""
     cluster, name, password = move.primary.cluster, move.state.name, secrets.token_hex(24)
-    exists = move.primary.session.value(f"SELECT to_regrole('{name}')")
+    # Any role with CREATEROLE could have created this one, and would keep ADMIN OPTION on it.
+    owners.drop_role(move.primary.session, name)
     move.primary.session.run_secret(
-        f"{'ALTER' if exists else 'CREATE'} ROLE {name} LOGIN REPLICATION"
-        f" PASSWORD '{verifier(password)}'; ALTER ROLE {name} SET {TEMPORARY_MARK};"
+        f"CREATE ROLE {name} LOGIN REPLICATION PASSWORD '{verifier(password)}';"
+        f" ALTER ROLE {name} SET {TEMPORARY_MARK};"
         f" GRANT pg_read_all_data TO {name};"  # to copy tables that are added later
         f" GRANT CONNECT ON DATABASE {name_of(move.copy.database)} TO {name}"
     )
