@@ -241,8 +241,12 @@ SELECT json_build_object(
 class TemporaryRoles(Query[list[str] | None]):
     """Return the logins of `pgha psql`, and those of the subscriptions of an import."""
 
+    marked = f"SELECT rolname::text FROM pg_roles WHERE '{TEMPORARY_MARK}' = ANY (rolconfig)"  # noqa: S608
+    # 0.6.0 has not marked the login of a way back. Its name is taken since the switch.
+    # The last result counts. Before the first import, the table does not exist.
     query = f"""
-SELECT to_json(ARRAY(SELECT rolname FROM pg_roles WHERE '{TEMPORARY_MARK}' = ANY (rolconfig)))
+SELECT to_json(ARRAY({marked})); SELECT to_json(ARRAY({marked} UNION
+    SELECT state->>'name' FROM {IMPORTS} WHERE (state->'has_way_back')::bool))
 """  # noqa: S608
 
 

@@ -1,6 +1,5 @@
 """`pgha psql` on a real server: whose session it is, what a host shows, and how psql behaves."""
 
-import json
 import os
 import pty
 import re
@@ -363,9 +362,9 @@ def test_neither_the_check_nor_drift_reports_a_temporary_role(server: Server) ->
         assert process.stdout
         role = process.stdout.readline().strip()
         findings = server.run("psql", "-XAt", "-v", "ON_ERROR_STOP=1", "postgres", stdin=script)
-        exempt = json.loads(server.sql(TemporaryRoles.query))
+        exempt = server.sql(TemporaryRoles.marked)
     assert role not in findings
-    assert exempt == [role]
+    assert exempt == role
 
 
 @pytest.mark.parametrize("name", ["pgha_psql_aa", "pgha_put_back_aa"])
@@ -376,7 +375,7 @@ def test_only_a_superuser_can_exempt_a_login_from_drift(server: Server, name: st
         f" CREATE ROLE {name} LOGIN VALID UNTIL '{tomorrow}'"
     )
     try:
-        assert name not in server.sql(TemporaryRoles.query)
+        assert name not in server.sql(TemporaryRoles.marked)
         with pytest.raises(AssertionError, match="permission denied to set parameter"):
             server.sql(f"SET ROLE manager; ALTER ROLE {name} SET pgha.temporary = on")
     finally:
