@@ -189,10 +189,11 @@ bench: .venv/ready  ## 2 h: commands beside their alternatives, on a large clust
 	$(BIN)/python -m tests.bench.deploy
 	$(MAKE) bench-rules bench-pools bench-stack bench-sizes
 
-bench-sizes: .venv/ready  ## ~15 min, as root: refused rows, a short search for accidents, and a long journal
+bench-sizes: .venv/ready  ## ~30 min, as root: refused rows, accidents, a long journal, and features at ten times their size
 	$(BIN)/python -m tests.bench.lost_rows
 	$(BIN)/python -m tests.bench.short_period
 	$(BIN)/python -m tests.bench.why
+	$(BIN)/python -m tests.bench.tenfold
 
 bench-failover: .venv/ready  ## ~4 h: failovers, 20 of each kind
 	$(BIN)/python -m tests.bench.failover --no-fault 30
