@@ -10,7 +10,7 @@ import sys
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, redirect_stdout
+from contextlib import contextmanager, redirect_stdout, suppress
 from functools import partial
 from inspect import unwrap
 from io import StringIO
@@ -44,6 +44,7 @@ FUNCTION = (
 )
 INDEXED = f"{FUNCTION} CREATE TABLE t# (id int CHECK (id > 0)); CREATE INDEX ON t# (f#(id));"
 OWNER = "CREATE ROLE app; GRANT ALL ON SCHEMA public TO app; SET ROLE app;"
+TICKS = os.sysconf("SC_CLK_TCK")
 servers: list[Server] = []
 
 
@@ -78,7 +79,8 @@ def importing(statement: str, size: int) -> Steps:
     fixture = contextmanager(unwrap(local_import.sides))
     with pytest.MonkeyPatch.context() as patches, fixture(None, patches) as sides:
         servers.extend([sides.source, sides.target])
-        sides.source.sql(OWNER + repeated(statement, size), database="shop")
+        setup = f"{OWNER} CREATE TABLE one (id int PRIMARY KEY); {repeated(statement, size)}"
+        sides.source.sql(setup, database="shop")
         yield ""
         assert sides.begin() == 0
         yield "copy"
@@ -173,12 +175,15 @@ CASES: dict[str, tuple[Callable[[int], Steps], int]] = {
 
 def cpu_time(pid: int) -> float:
     """Return the seconds of a process and all its descendants."""
-    try:
-        ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]
-        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-    except OSError:  # it has just ended
-        return 0
-    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK") + sum(map(cpu_time, map(int, children)))
+
+    def ticks() -> list[str]:  # its own two, and two of the children that have ended
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]
+
+    with suppress(OSError):  # it has just ended
+        own, children = ticks(), Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        total = sum(map(int, own)) / TICKS + sum(cpu_time(int(child)) for child in children)
+        return total if ticks()[2:] == own[2:] else cpu_time(pid)
+    return 0
 
 
 def clocks() -> tuple[float, float]:
