@@ -25,13 +25,12 @@ from pgha.facts.owners_code import CodeInExtension, CodeInUpgrade
 from pgha.model.diagnosis import history
 from pgha.operations.sessions.copies.copy import Database
 from pgha.operations.sessions.put_back import database
-from tests.agents.test_seals import BACKUPS, Host
-from tests.model.diagnosis.test_history import line
-from tests.operations.test_owners_code import ask
-from tests.operations.test_restored_roles import Restored, save, stop
 from tests.oracle import conftest
 from tests.support import local_import, wal_search
 from tests.support.local_postgres import Server, running_server, temporary_home
+from tests.support.owners_code import ask
+from tests.support.restored_roles import Restored, save, stop
+from tests.support.sealed_repository import BACKUPS, Host
 
 # A case prepares its data, and yields. It then yields the name of each step that it has done.
 Steps = Iterator[str]
@@ -137,7 +136,9 @@ def owners_code(statement: str, size: int) -> Steps:
 
 
 def read_history(size: int) -> Steps:
-    lines = [line(n, id=str(n), status=status) for n in range(size) for status in (None, 0)]
+    entry = partial(history.Entry, user="alice", machine="laptop", task="psql", command="pgha psql")
+    entries = (entry(time=n, id=str(n), status=end) for n in range(size) for end in (None, 0))
+    lines = [each.model_dump_json() for each in entries]
     yield ""
     assert len([*history.text(history.merge(dict.fromkeys("abcdef", lines)))]) > size
     yield "merge and print"

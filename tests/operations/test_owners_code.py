@@ -15,19 +15,11 @@ from pgha.operations.procedures.upgrade.major import members
 from pgha.operations.procedures.upgrade.major.scripts import PG_UPGRADE
 from tests.support import harness, tripwires
 from tests.support.local_postgres import Server, needs_postgres, temporary_home
+from tests.support.owners_code import PATH, ask
 from tests.support.rendered import BARE, text_of
 from tests.support.upgrade_places import FUNCTIONS, NOT_RUN, RUN, SOMETIMES
 
 pytestmark = [needs_postgres, pytest.mark.slow]
-PATH = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
-
-
-def ask(server, fact, **arguments):
-    command = fact().command(f"{server.bin}/psql", server.port, **arguments).get_raw_value()
-    output = subprocess.check_output(
-        ["sh", "-c", command], env=server.environment | PATH, text=True
-    )
-    return fact().process(output.splitlines())
 
 
 def fill(server, places):
