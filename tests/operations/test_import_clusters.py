@@ -217,3 +217,19 @@ def test_the_way_back_of_0_6_0_is_no_drift_and_continues(clusters):
     clusters.switch()
     sql(clusters.target, ORDER)
     clusters.require_equal()
+
+
+def test_a_database_without_tables_keeps_the_privileges_on_its_schemas(sides):
+    sql(sides.source, "GRANT ALL ON SCHEMA public TO other; SELECT lo_create(0)")
+    assert sides.begin() == 0
+    sides.require_equal()
+
+
+def test_a_grant_to_the_login_of_the_way_back_prevents_no_second_switch(clusters):
+    assert clusters.begin("mover") == 0
+    clusters.switch()
+    name = clusters.target.sql(f"SELECT state->>'name' FROM {TABLE}")
+    sql(clusters.target, f"GRANT SELECT ON sales.orders TO {name}")
+    clusters.switch(to_cluster=False)
+    clusters.switch()
+    clusters.require_equal()

@@ -86,15 +86,16 @@ def with_early_privileges(entries: Sequence[Entry]) -> Iterator[Entry]:
     """
     closing = {m[1]: e for e in entries if e.kind == "ACL" and (m := CLOSED.search(e.sql))}
     of_schemas = [e for e in entries if e.kind == "ACL" and e.name.startswith("SCHEMA ")]
-    for entry in [entry for entry in entries if entry not in of_schemas]:
-        if EVALUATED.search(entry.kind):  # schemas and extensions come before these
+    moved = {*of_schemas}
+    for entry in entries:
+        if entry in moved or EVALUATED.search(entry.kind):  # schemas and extensions come first
             yield from of_schemas
             of_schemas = []
-        yield entry
+        if entry not in moved:
+            yield entry
         owned = script.OWNED.search(entry.sql) if " SECURITY DEFINER" in entry.sql else None
         if owned and owned[1] in closing:
             yield closing[owned[1]]
-    yield from of_schemas
 
 
 def unchanged(move: Move, tables: Sequence[str]) -> Entry:

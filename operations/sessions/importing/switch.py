@@ -202,7 +202,7 @@ def _subscribe_the_source(move: Move) -> None:
     """Let the source log in through HAProxy, as a role of this import with a new password."""
     cluster, name, password = move.primary.cluster, move.state.name, secrets.token_hex(24)
     # Any role with CREATEROLE could have created this one, and would keep ADMIN OPTION on it.
-    owners.drop_role(move.primary.session, name)
+    owners.drop_role(move.copy.session, name)
     move.primary.session.run_secret(
         f"CREATE ROLE {name} LOGIN REPLICATION PASSWORD '{verifier(password)}';"
         f" ALTER ROLE {name} SET {TEMPORARY_MARK};"
