@@ -38,8 +38,10 @@ def cluster():
 def write(node, text):
     """Return whether a member has acknowledged a note. Each one uses up a segment."""
     insert = f"INSERT INTO notes (note) VALUES ('{text}')"
-    psql = f'timeout -s KILL 10 psql -X app -c "{insert}" -c "SELECT pg_switch_wal()" 2>&1'
-    output = bed.on(node, psql, check=False, user="postgres")
+    psql = "timeout -s KILL 10 psql -X app -c"
+    # Without a replica, the commit waits until psql is killed. The last disk must still fill.
+    script = f'{psql} "{insert}" 2>&1; {psql} "SELECT pg_switch_wal()"'
+    output = bed.on(node, script, check=False, user="postgres")
     return output.startswith("INSERT 0 1")
 
 
