@@ -15,6 +15,8 @@ from tests.testbed.hosts import STATE
 
 pytestmark = pytest.mark.long
 RELEASE, MOST_STEPS = "c25e9d6c", 30
+# The phase patroni begins with these. The second one is needed only once.
+BEFORE_THE_GATE = ("Write the ID of the secrets", "Add the ID to the secrets")
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -51,7 +53,11 @@ def test_members_with_different_versions_of_the_gate():
     """The survivors have one version each. In the second failover, both have the new one."""
     for count in (1, 2):
         replicas = [name for name in bed.NODES if name != bed.primary()]
-        step = take_one_step("--data=phases=patroni", *(f"--limit={n}" for n in replicas[:count]))
+        options = ["--data=phases=patroni", *(f"--limit={n}" for n in replicas[:count])]
+        step = take_one_step(*options)
+        for earlier in BEFORE_THE_GATE:
+            if step == earlier:
+                step = take_one_step(*options)
         assert "gate" in step
         lose_the_primary(f"{step} on {count} of 2 replicas")
 
