@@ -6,15 +6,24 @@ from tests.e2e.support import testbed as bed
 
 TRAP = "/usr/local/sbin"  # root runs programs in it
 SERVICE_USERS = ("postgres", "etcd", "pgbouncer")
+REPOSITORY = "/data/pgbackrest"
+# Root owns the seals and each sealed file on purpose. It follows no link to reach them.
+SEALED = (
+    f"-path {REPOSITORY}/sealed -type d -user root -perm 750 -prune"
+    f" -o '(' -path '{REPOSITORY}/archive/*' -o -path '{REPOSITORY}/backup/*' ')'"
+    " -type f -user root -group postgres -perm 440"
+)
 
 
-def test_root_keeps_no_files_in_directories_of_service_users(deployed: None) -> None:
+def test_root_keeps_only_seals_in_directories_of_service_users(deployed: None) -> None:
     for host in bed.HOSTS:
         users = bed.on(host, f"for u in {' '.join(SERVICE_USERS)}; do id -un $u; done", check=False)
         owned = " -o ".join(f"-user {user}" for user in users.split())
-        find = f"find / -xdev -type d '(' {owned} ')' -prune -exec find {{}} -user root ';'"
+        of_root = f"{SEALED} -o -user root -print" if host == "pgbackrest" else "-user root"
+        find = f"find / -xdev -type d '(' {owned} ')' -prune -exec find {{}} {of_root} ';'"
         assert bed.on(host, find) == "", host
         assert bed.on(host, "find /etc/pgha -type d ! -user root") == "", host
+    assert bed.on("pgbackrest", f"stat -c '%a %U' {REPOSITORY}/sealed") == "750 root"
 
 
 @pytest.mark.long
