@@ -118,7 +118,7 @@ def test_each_environment_gets_its_own_cluster_and_secrets(project: Path) -> Non
     assert bed.on("node1", "cat /etc/pgha/ca.crt") != bed.on("node2", "cat /etc/pgha/ca.crt")
     assert {bed.on(name, "cat /tmp/greeting").strip() for name in ("node1", "node3")} == {"Ours 1"}
     assert "secrets-" not in run("git add -n .", project)
-    assert "production" in run(f"pgha -c {project / PRODUCTION} status", project.parent)
+    assert "production" in run(f"pgha -c {project / PRODUCTION} status", project)
 
 
 def test_staging_does_not_get_the_secrets_of_production(project: Path) -> None:
