@@ -53,6 +53,8 @@ def test_every_metric_of_the_alerts_exists(cluster: None) -> None:
     needed = set(re.findall(rf"\b(?:up|(?:{prefixes})_\w+)\b(?=[\s{{\[)/])", rules))
     needed = {name for name in needed if not name.startswith("pgha_site_")}  # this has one site
     needed.remove("pgha_check_damaged")  # only a damaged backup has it: see test_restore_test.py
+    # Only a bucket has it: see bucket/test_protection.py.
+    needed.remove("pgha_check_backup_due_timestamp_seconds")
     assert len(needed) > 25
 
     def missing() -> set[str]:

@@ -98,7 +98,8 @@ def test_find_what_fills_a_disk(reader):
     reader.sql("CREATE TABLE large AS SELECT generate_series(1, 9000000)")
     sizes = bed.on(reader.primary(), printed("troubleshooting", "sudo du"))
     assert re.search(r"^3\d\dM\t/data/pgdata/base$", sizes, re.MULTILINE)
-    assert re.search(r"-\n large +\| 3\d\d MB", reader.follow("troubleshooting", "pg_ls_tmpdir"))
+    tables = reader.follow("troubleshooting", "pg_ls_tmpdir")
+    assert re.search(r"-\n public\.large +\| 3\d\d MB", tables)
     assert "node" in reader.follow("troubleshooting", "pg_stat_archiver")
     reader.sql("DROP TABLE large")
 
