@@ -84,6 +84,7 @@ def compare(rounds: int) -> None:
         STATUS: [seconds_of(alternatives.patronictl_list(TESTBED)) for _ in range(rounds)],
         UNCHANGED: [seconds_of(alternatives.EXEC) for _ in range(rounds)],
     }
+    instead[CHECK] = instead[UNCHANGED]
     scripts = {
         host.container: alternatives.installation(on(host.container, alternatives.READ_PACKAGES))
         for host in hosts(TESTBED)

@@ -18,6 +18,7 @@ QUICK = (STATUS, CHECK, DRIFT, UNCHANGED)
 SMALL, LARGE = "3 hosts", "large"
 INSTEAD = {
     STATUS: "`patronictl list` over ssh",
+    CHECK: "`pyinfra … exec -- true`",
     UNCHANGED: "`pyinfra … exec -- true`",
     FIRST: "Installing the packages alone",
 }
