@@ -42,7 +42,10 @@ from tests.defects.inputs import (
 
 SLOW_SECONDS, WAIT_SECONDS, AT_ONCE = 0.6, 30, 12
 ADDRESSES = {f"node{number}": f"10.0.0.1{number}" for number in (1, 2, 3)}
-CONFIG = {"ttl": 20, "synchronous_mode": "quorum", "pause": False, "standby_cluster": None}
+CONFIG = {
+    "ttl": 20, "synchronous_mode": "quorum", "pause": False, "standby_cluster": None,
+    "synchronous_mode_strict": True, "pgha_applied": {"synchronous_mode_strict": True},
+}  # fmt: skip
 PROGRAMS = {
     HOOK: "echo ready",
     "pg_waldump": "echo 'WAL statistics between 0/0 and 0/96:'",

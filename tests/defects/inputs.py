@@ -36,7 +36,10 @@ INPUTS = {
         "gate/primary", "gate/passed", "gate/reports/", "gate/refusal", "gate/replacements",
     ],
     # Of Patroni's dynamic configuration.
-    "dynamic": ["ttl", "pause", "synchronous_mode", "standby_cluster"],
+    "dynamic": [
+        "ttl", "pause", "synchronous_mode", "synchronous_mode_strict", "standby_cluster",
+        "pgha_applied",
+    ],
     # Of Patroni's file, which the service read in version 0.3.
     "field": [
         "restapi.allowlist", "restapi.connect_address", "etcd3.hosts", "postgresql.bin_dir",
@@ -57,7 +60,7 @@ OF_SITE_GUARD = {
     ],
     "directory": ["/run/pgha-site", "/var/lib/pgha-site"],
     "dynamic": ["ttl", "pause", "standby_cluster", "pgha_site"],
-    "program": ["pg_ctl"],
+    "program": ["pg_ctl", "setsid"],
     "socket": ["the other site"],
 }  # fmt: skip
 OF_UNFREEZE = {"program": ["systemctl", "pgrep", "ss", "grep", "nft"]}

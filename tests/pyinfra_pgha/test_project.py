@@ -50,7 +50,8 @@ def test_the_configuration_of_own_steps_does_not_reach_pgha(project):
     for each in project.commands():
         is_own = each["command"] == "own step"
         assert (each["sudo_user"] == "www") == (each["shell_executable"] == "bash") == is_own
-        assert each["sudo"] or "os-release" in each["command"]
+        calls_sudo = each["command"].startswith("exec 2>/dev/null; sudo -n ")  # for the history
+        assert each["sudo"] or calls_sudo or "os-release" in each["command"]
 
 
 def test_another_host_gets_the_url_and_the_ca_but_no_output_has_the_password(project):

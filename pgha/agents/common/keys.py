@@ -150,9 +150,9 @@ def is_true(value: object) -> bool:
 
 def is_suspended(config: Mapping[str, Any]) -> bool:
     """Return whether the last deploy has applied strict durability, but it is not in force."""
-    applied, name = config.get("pgha_applied"), "synchronous_mode_strict"
-    is_wanted = isinstance(applied, dict) and is_true(applied.get(name))
-    return is_wanted and not is_true(config.get(name))
+    applied = config.get("pgha_applied")
+    is_wanted = isinstance(applied, dict) and is_true(applied.get("synchronous_mode_strict"))
+    return is_wanted and not is_true(config.get("synchronous_mode_strict"))
 
 
 def names_a_source(standby_cluster: object) -> bool:
