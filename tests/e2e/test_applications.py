@@ -168,6 +168,7 @@ def test_objects_roles_and_parameters() -> None:
         )  # fmt: skip
     finally:
         follow(*(found[check] for check in sorted({check for check, _ in SITUATIONS})))
+        in_app("ALTER COLLATION s.german REFRESH VERSION")  # the hint's second step
     assert kinds(primary) == set()
 
 

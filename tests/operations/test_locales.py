@@ -1,6 +1,7 @@
 """The encoding and locale of a database and the expiry of a role, also on a real PostgreSQL."""
 
 import json
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -155,24 +156,23 @@ def test_an_expiry_before_the_planned_day_fails_the_check(server: Server) -> Non
         ("tables", "UPDATE pg_collation SET collversion = '1' WHERE collname = 'own'"),
     ],
 )
-def test_the_repair_of_a_collation_ends_the_finding_only_with_all_indexes_rebuilt(
+def test_the_statement_to_paste_does_not_end_the_finding_of_a_collation(
     server: Server, check: str, outdate: str
 ) -> None:
     server.sql("""CREATE DATABASE "a b" TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'sv'""")
     table = (
-        "CREATE COLLATION own (provider = icu, locale = de);"
-        " CREATE TABLE t (a text COLLATE own UNIQUE, EXCLUDE (a WITH =))"
+        "CREATE COLLATION own (provider = icu, locale = de); CREATE TABLE t (a text COLLATE own)"
     )
     server.sql(f"{table}; {outdate}", database="a b")
-    repair = findings(server, check, {}, "a b").partition("REFRESH")
-    script = repair[0].rpartition("|")[2] + repair[1] + repair[2].partition("\n")[0]
+    hint = re.search(r"`(ALTER .*)`.*\|(REINDEX .*)", findings(server, check, {}, "a b"))
+    assert hint
+    refresh, to_paste = hint.groups()
     with pytest.raises(AssertionError, match="can only reindex the currently open database"):
-        server.run("psql", "-Xq", "-d", "postgres", stdin=script)
-    storage = "SELECT pg_relation_filenode(indexrelid) FROM pg_index WHERE indrelid = 't'::regclass"
-    before = {*server.sql(storage, database="a b").split()}
-    server.sql(script, database="a b")
+        server.sql(to_paste)
+    server.sql(to_paste, database="a b")
+    assert "REINDEX" in findings(server, check, {}, "a b")
+    server.sql(refresh, database="a b")
     assert "REINDEX" not in findings(server, check, {}, "a b")
-    assert before.isdisjoint(server.sql(storage, database="a b").split())
 
 
 @pytest.mark.parametrize(
