@@ -225,7 +225,7 @@ def test_a_database_without_tables_keeps_the_privileges_on_its_schemas(sides):
     sides.require_equal()
 
 
-def test_a_grant_to_the_login_of_the_way_back_prevents_no_second_switch(clusters):
+def test_a_grant_to_the_login_of_the_way_back_prevents_no_later_step(clusters):
     assert clusters.begin("mover") == 0
     clusters.switch()
     name = clusters.target.sql(f"SELECT state->>'name' FROM {TABLE}")
@@ -233,3 +233,6 @@ def test_a_grant_to_the_login_of_the_way_back_prevents_no_second_switch(clusters
     clusters.switch(to_cluster=False)
     clusters.switch()
     clusters.require_equal()
+    sql(clusters.target, f"GRANT SELECT ON sales.orders TO {name}")
+    assert actions.finish(clusters.primary, None, keeps=True) == 0
+    assert clusters.target.sql(f"SELECT to_regrole('{name}')") == ""

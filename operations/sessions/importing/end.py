@@ -45,6 +45,7 @@ def finish(move: Move, without: Sequence[str]) -> None:
         replication.unpublish(cluster)
         fence.remove(cluster)
         replication.unconfine(cluster)
+        owners.drop_role(cluster.session, state.name)  # here, since it may have got privileges
         reset = f"ALTER ROLE postgres IN DATABASE {name_of(state.database)} RESET"
         cluster.session.run(";".join(f"{reset} {name}" for name in EXEMPTIONS))
         _forget(move)
