@@ -22,7 +22,7 @@ pytestmark = pytest.mark.long
 # These come last and in this order, because each leaves what the next one needs.
 LAST = (
     "import", "import --status", "import --switch", "import --back", "import --cancel",
-    "import --finish", "restore", "restore --undo", "failover", "destroy",
+    "import --finish", "restore", "restore --undo", "failover", "quarantine", "destroy",
 )  # fmt: skip
 # These pass the gate, and then find nothing to do in this cluster.
 NOTHING_TO_DO = {
