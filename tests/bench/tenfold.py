@@ -195,6 +195,7 @@ def clocks() -> tuple[float, float]:
 
 if __name__ == "__main__":
     print("| Case | Usual size | Step | CPU time, usual | Tenfold | Elapsed, tenfold |")
+    print("|---|---|---|---|---|---|")
     for title, (case, usual) in CASES.items():
         if sys.argv[1:] and not any(word in title for word in sys.argv[1:]):
             continue
